@@ -39,7 +39,7 @@ pub(super) struct Aftermath {
 }
 
 enum Stage {
-    /// A date is about to change the plan, for example the expiry of a failure. The damage would be blamed for that.
+    /// A date or an agent's attribute is about to change the plan. The damage would be blamed for that.
     Waiting {
         until_us: u64,
     },
@@ -91,11 +91,15 @@ impl World {
             return;
         }
         self.phase = Phase::Aftermath;
-        if self.awaits_date() {
+        if self.awaits_news() {
             return self
                 .enter(Stage::Waiting { until_us: self.now + 2 * NEAR_S as u64 * 1_000_000 });
         }
         self.begin_damage();
+    }
+
+    fn awaits_news(&self) -> bool {
+        self.awaits_date() || self.has_unanswered_attribute()
     }
 
     fn awaits_date(&self) -> bool {
@@ -123,7 +127,7 @@ impl World {
         let Some(aftermath) = &self.aftermath else { return };
         match &aftermath.stage {
             Stage::Waiting { until_us }
-                if self.now < *until_us && (self.awaits_date() || self.unsettled().is_some()) => {}
+                if self.now < *until_us && (self.awaits_news() || self.unsettled().is_some()) => {}
             Stage::Waiting { .. } => self.begin_damage(),
             Stage::Damaged { until_us, .. } if self.now < *until_us => {}
             &Stage::Damaged { was_promised, .. } if self.has_unchecked_machine() => {
@@ -136,12 +140,12 @@ impl World {
             }
             Stage::Lost { at_us, .. } if self.now < at_us + RECOVERY_US.0 => {}
             Stage::Lost { changes, .. } if *changes != self.summary.acknowledged => {
-                self.enter(Stage::Repairing(Operator::new(self.now)));
+                self.begin_repair();
             }
             Stage::Lost { machine, at_us, promised, .. } => {
                 let roles = self.roles();
                 match promised.iter().find(|(service, role)| roles.get(*service) < Some(role)) {
-                    None => self.enter(Stage::Repairing(Operator::new(self.now))),
+                    None => self.begin_repair(),
                     Some(_) if self.now < at_us + RECOVERY_US.1 => {}
                     Some((service, role)) => {
                         let what = format!(
@@ -156,10 +160,20 @@ impl World {
         }
     }
 
+    fn begin_repair(&mut self) {
+        // The repair ends when every service runs, which many given configurations forbid.
+        match self.configuration.case {
+            Some(_) => self.phase = Phase::Done,
+            None => self.enter(Stage::Repairing(Operator::new(self.now))),
+        }
+    }
+
     fn lose_machine(&mut self, was_promised: bool) {
         let promise = self.promise_of_survival();
         let is_promised = was_promised || promise.is_some();
         let mut promised = if is_promised { self.roles() } else { BTreeMap::new() };
+        // A bundle survives with fewer replicas, like a clone. The service inside of it stays promised.
+        promised.retain(|service, _| !self.configuration.is_replica(service));
         if promise.is_some_and(|text| text.contains("promotion score")) {
             // The status has said what a promotion depends on.
             promised.values_mut().for_each(|role| *role = (*role).min(ServiceRole::Started));

@@ -519,6 +519,13 @@ impl World {
     /// A service ends.
     pub(super) fn deactivate(&mut self, machine: MachineId, resource: &str, why: &str) {
         self.remove_service(machine, resource, why);
+        let is_inside = |other: &&String| {
+            self.configuration.container_of(primitive_of(other)) == Some(primitive_of(resource))
+        };
+        let inside = self.machines[machine].services.keys().filter(is_inside);
+        for service in Vec::from_iter(inside.cloned()) {
+            self.remove_service(machine, &service, "its container has ended");
+        }
         self.end_guests();
     }
 

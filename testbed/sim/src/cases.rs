@@ -46,6 +46,7 @@ pub(crate) struct Case {
     pub(super) launchers: BTreeMap<String, String>,
     /// All primitives that run an agent, by id.
     pub(super) services: BTreeMap<String, Service>,
+    pub(super) devices: BTreeSet<String>,
     pub(super) tickets: BTreeSet<String>,
     pub(super) fences_storage: bool,
     /// Whether a failure or a second instance can block a resource until an operator cleans up.
@@ -77,11 +78,13 @@ impl Case {
         let fences_storage = config.options.unfencing;
         adapt::to_simulator(&mut cib, &members, fences_storage);
         let (_, roster) = resolve(&cib, now).map_err(|error| refused(&error))?;
+        let devices = roster.resources.iter().filter(|it| it.fence_device);
         let case = Self {
             members: node_names(&roster).0.len(),
             others,
             launchers: guests::launchers(&roster),
             services: services::of(&cib, &roster),
+            devices: devices.map(|it| it.config_id.clone()).collect(),
             tickets: tickets(&cib),
             fences_storage,
             blocks: blocks(&cib),

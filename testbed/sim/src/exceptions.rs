@@ -323,10 +323,10 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "manage_all",
     ),
     (
-        "Runs with a given configuration have no aftermath and no broken agents.",
+        "With a given configuration, no operator follows the remedies of `status` after lasting damage.",
         Gap,
-        "world.rs",
-        "of_case",
+        "aftermath.rs",
+        "begin_repair",
     ),
     (
         "A guest is not removed or copied. A container keeps its journal when it moves.",

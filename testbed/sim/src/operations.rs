@@ -392,6 +392,10 @@ impl World {
         self.after(RESEND_US, Event::AttributeAgain(executor, change));
     }
 
+    pub(super) fn has_unanswered_attribute(&self) -> bool {
+        self.client.kept.values().any(|change| self.is_pending(*change))
+    }
+
     pub(super) fn resend_attribute(&mut self, executor: Process, number: u64) {
         let is_kept = self.lives(executor) && self.client.kept.values().any(|it| *it == number);
         let Some(change) = self.client.changes.get_mut(&number).filter(|_| is_kept) else { return };

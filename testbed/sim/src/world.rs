@@ -171,10 +171,7 @@ impl World {
 
     pub(super) fn of_case(simulation: &Simulation, case: &Arc<Case>) -> Self {
         let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
-        let world =
-            Self::with(&simulation, case.setup(simulation.seed).0, Choices::default(), Some(case));
-        // These expect every service to run somewhere, which many configurations forbid.
-        Self { aftermath: None, broken_agents: None, ..world }
+        Self::with(&simulation, case.setup(simulation.seed).0, Choices::default(), Some(case))
     }
 
     fn with(

@@ -78,6 +78,9 @@ impl World {
         if let Some(aftermath) = &mut self.aftermath {
             aftermath.damage = damage;
         }
+        if self.needs_check() {
+            self.check_machines();
+        }
         match damage {
             Some(Damage::Devices) => return NOTICE_US,
             Some(Damage::Watchdog(machine)) => {
@@ -89,8 +92,7 @@ impl World {
                 return NOTICE_US;
             }
             Some(Damage::FullDisk(machine)) => self.machines[machine].log_disk.set_room(Some(0)),
-            Some(Damage::Plug(_) | Damage::Programs(_)) => self.check_machines(),
-            None => {}
+            Some(Damage::Plug(_) | Damage::Programs(_)) | None => {}
         }
         SHORT_NOTICE_US
     }
@@ -144,18 +146,30 @@ impl World {
         let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
         let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return false };
         let mut online = cluster.nodes().iter().filter(|(_, record)| record.online);
-        matches!(self.damage(), Some(Damage::Plug(_) | Damage::Programs(_)))
+        self.needs_check()
             && online
                 .any(|(node, _)| hidden_attributes::latest(cluster.cib(), node, REPORT).is_none())
     }
 
-    fn defects_of(&self, machine: MachineId) -> Vec<Subject> {
+    /// Whether only a check finds the damage. The fence devices of a given configuration may have no monitors.
+    fn needs_check(&self) -> bool {
         match self.damage() {
-            Some(Damage::Plug(target)) if target != machine => {
-                let target = &self.machines[target].name;
-                let of_device =
-                    |at| Subject::Device { device: format!("fence{at}"), target: target.clone() };
-                (0..self.configuration.devices()).map(of_device).collect()
+            Some(Damage::Plug(_) | Damage::Programs(_)) => true,
+            Some(Damage::Devices) => self.configuration.case.is_some(),
+            _ => false,
+        }
+    }
+
+    fn defects_of(&self, machine: MachineId) -> Vec<Subject> {
+        let of_devices = |target: MachineId| {
+            let target = &self.machines[target].name;
+            let ids = self.configuration.device_ids().into_iter();
+            ids.map(|device| Subject::Device { device, target: target.clone() })
+        };
+        match self.damage() {
+            Some(Damage::Plug(target)) if target != machine => of_devices(target).collect(),
+            Some(Damage::Devices) if self.needs_check() => {
+                (0..self.machines.len()).filter(|at| *at != machine).flat_map(of_devices).collect()
             }
             Some(Damage::Programs(damaged)) if damaged == machine => {
                 let services = self.configuration.limits.keys();

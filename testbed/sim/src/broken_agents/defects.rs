@@ -146,7 +146,14 @@ impl Defect {
             Shape::Promotable(_) => true,
             _ => !is_promotable,
         };
-        if !configuration.resources.iter().any(|resource| fits(resource.shape)) {
+        let fitting = |configuration: &Configuration| {
+            let all = configuration.resources.iter().filter(|it| fits(it.shape));
+            let watched = all.filter(|it| {
+                it.shape != Shape::Given || !configuration.watched_in(&it.id).is_empty()
+            });
+            Vec::from_iter(watched.map(|it| it.id.clone()))
+        };
+        if fitting(configuration).is_empty() {
             let instances = 2 + random.below(2) as usize;
             let shape = if is_promotable { Shape::Promotable(instances) } else { Shape::Primitive };
             let drawn = configuration.draw_shaped(shape, random);
@@ -154,18 +161,17 @@ impl Defect {
                 choices.setting_if("defect_new_resource", drawn, |it| fits(it.shape)),
             );
         }
-        let mut fitting = Vec::from_iter(
-            configuration.resources.iter_mut().filter(|resource| fits(resource.shape)),
-        );
-        let ids = Vec::from_iter(fitting.iter().map(|resource| resource.id.as_str()));
+        let fitting = fitting(configuration);
+        let ids = Vec::from_iter(fitting.iter().map(String::as_str));
         let id = choices.variant("defect_resource", *random.pick(&ids).expect("one fits"), &ids);
-        let at = ids.iter().position(|other| *other == id).expect("it is one of them");
-        let resource = fitting.swap_remove(at);
+        let resource = configuration.resources.iter_mut().find(|it| it.id == id);
+        let resource = resource.expect("it is one of them");
         resource.stopped = false;
         resource.can_migrate |= calls.is_migration();
-        let id = &resource.id;
-        let primitive = match resource.shape {
-            Shape::Primitive | Shape::Given => id.clone(),
+        let (id, shape) = (resource.id.clone(), resource.shape);
+        let primitive = match shape {
+            Shape::Primitive => id.clone(),
+            Shape::Given => random.pick(&configuration.watched_in(&id)).expect("it fits").clone(),
             Shape::Group(members) => {
                 let drawn = random.below(members as u64) as usize;
                 format!("{id}m{}", choices.setting_if("defect_member", drawn, |at| *at < members))
@@ -174,7 +180,7 @@ impl Defect {
         };
         let behaviour = *random.pick(BEHAVIOURS).expect("there are behaviours");
         Self {
-            resource: id.clone(),
+            resource: id,
             primitive,
             calls,
             behaviour: choices.variant("defect_behaviour", behaviour, BEHAVIOURS),

@@ -9,7 +9,7 @@ use lockstep_model::edit;
 use crate::cib::{LONGEST_INTERVAL_S, Limit};
 
 /// A primitive with all of its instances.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Service {
     pub(crate) limit: Limit,
     /// Whether the cluster is to notice its end, in each of its roles.
@@ -17,6 +17,10 @@ pub(crate) struct Service {
     pub(crate) needs_quorum: bool,
     /// Whether it may start before a node that has it is fenced.
     pub(crate) starts_early: bool,
+    /// Whether it is the container or the address of a bundle's replica.
+    pub(crate) is_replica: bool,
+    /// The service that its option `container` names. It ends with that one.
+    pub(crate) container: Option<String>,
 }
 
 pub(super) fn of(cib: &Document, roster: &Roster) -> BTreeMap<String, Service> {
@@ -28,6 +32,10 @@ pub(super) fn of(cib: &Document, roster: &Roster) -> BTreeMap<String, Service> {
             is_watched: is_watched(cib, instance),
             needs_quorum: instance.meta.requires > Requires::Nothing,
             starts_early: instance.meta.requires < Requires::Fencing,
+            is_replica: instance
+                .parent
+                .is_some_and(|it| matches!(roster.resources[it].variant, Variant::Bundle(_))),
+            container: instance.launcher.map(|it| roster.resources[it].config_id.clone()),
         });
         let Limit { active, promoted } = &mut service.limit;
         *active = active.saturating_add(1);

@@ -36,6 +36,15 @@ impl Configuration {
         self.case.as_ref()?.services.get(primitive)
     }
 
+    /// The watched primitives of a resource that the case has brought.
+    pub(crate) fn watched_in(&self, id: &str) -> Vec<String> {
+        let Some(cib) = self.case.as_ref().map(|case| &case.cib) else { return Vec::new() };
+        let all = edit::resource(cib, id).into_iter().flat_map(|top| edit::primitives(cib, top));
+        all.filter(|it| self.is_watched(it) && !self.deleted.contains(*it))
+            .map(str::to_owned)
+            .collect()
+    }
+
     /// Whether the cluster is to notice the end of a primitive.
     pub(crate) fn is_watched(&self, primitive: &str) -> bool {
         self.given(primitive).is_none_or(|service| service.is_watched)
@@ -44,6 +53,22 @@ impl Configuration {
     /// Whether a primitive may start before a node that has it is fenced.
     pub(crate) fn starts_early(&self, primitive: &str) -> bool {
         self.given(primitive).is_some_and(|service| service.starts_early)
+    }
+
+    /// Whether a primitive belongs to one replica of a bundle.
+    pub(crate) fn is_replica(&self, primitive: &str) -> bool {
+        self.given(primitive).is_some_and(|service| service.is_replica)
+    }
+
+    pub(crate) fn container_of(&self, primitive: &str) -> Option<&str> {
+        self.given(primitive)?.container.as_deref()
+    }
+
+    pub(crate) fn device_ids(&self) -> Vec<String> {
+        match &self.case {
+            Some(case) => case.devices.iter().cloned().collect(),
+            None => (0..self.devices()).map(|at| format!("fence{at}")).collect(),
+        }
     }
 
     pub(crate) fn needs_quorum(&self, primitive: &str) -> bool {
