@@ -64,7 +64,8 @@ fn a_new_leader_waits_for_the_executor_of_a_machine_that_may_have_elected_it() {
         sim.deliver(1, Input::Timeouts { node_lost_ms: 1_000, quorum_lost_ms: 1_000 });
         sim.deliver(1, Input::VotingNodes { nodes: names(&["n1", "n2", "n3"]) });
         sim.deliver(1, Input::Answering { nodes: names(answering) });
-        (0..10).for_each(|_| drop(sim.pass_time(1_000)));
+        // Longer than any pause that is sat out.
+        (0..40).for_each(|_| drop(sim.pass_time(1_000)));
         sim.elect(1);
         let lost = (1..=10).find(|_| is_lost_after(&mut sim, 1_000));
         assert_eq!(lost, Some(if waits { 5 } else { 1 }), "{answering:?}");
