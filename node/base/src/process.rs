@@ -99,8 +99,8 @@ impl FromStr for Process {
     }
 }
 
-/// Sends SIGKILL to a process group, and to the groups that descendants of its leader have begun in the same session, as
-/// `timeout` does. Returns whether the first one existed.
+/// Sends SIGKILL to a process group, and to the groups that descendants of its leader have begun, as `timeout` does.
+/// Daemons are spared. Returns whether the first group existed.
 #[doc(hidden)]
 pub fn kill_groups_of(leader: u32) -> bool {
     signal_groups_of(leader, Signal::KILL)
@@ -113,14 +113,10 @@ pub fn terminate_groups_of(leader: u32) -> bool {
 }
 
 fn signal_groups_of(leader: u32, signal: Signal) -> bool {
-    const SESSION: usize = 3;
-    let session = field(leader, SESSION);
-    let (mut open, mut descendants) = (children(leader), Vec::new());
+    let (mut open, mut descendants) = (commands_of(leader), Vec::new());
     while let Some(id) = open.pop() {
-        if field(id, SESSION) == session {
-            descendants.push(id);
-            open.extend(children(id));
-        }
+        descendants.push(id);
+        open.extend(commands_of(id));
     }
     let kill = |id: u32| {
         let group = i32::try_from(id).ok().and_then(Pid::from_raw);
@@ -132,6 +128,18 @@ fn signal_groups_of(leader: u32, signal: Signal) -> bool {
         kill(id);
     }
     existed
+}
+
+/// The children of a process, without daemons. A child with its own session is a daemon, unless its parent gives one to
+/// every command. A database that is still starting must survive, because its agent could not stop it after a SIGKILL.
+fn commands_of(parent: u32) -> Vec<u32> {
+    const SESSION: usize = 3;
+    let program = std::fs::read_to_string(format!("/proc/{parent}/comm")).unwrap_or_default();
+    let begins_sessions = matches!(program.trim_end(), "su" | "runuser");
+    let session = field(parent, SESSION);
+    let mut commands = children(parent);
+    commands.retain(|child| begins_sessions || field(*child, SESSION) == session);
+    commands
 }
 
 fn children(id: u32) -> Vec<u32> {

@@ -6,6 +6,7 @@
 
 pub mod bundled;
 mod check;
+mod deadline;
 mod environment;
 pub mod fence;
 pub mod gate;
@@ -260,11 +261,7 @@ impl Agents {
         Box::pin(async move {
             let kind = operation.agent.kind.clone();
             let found = agents.class_of_service(&kind);
-            let class = match ocf::timeout(&operation) {
-                Some(limit) => tokio::time::timeout(limit, found).await,
-                None => Ok(found.await),
-            };
-            let Ok(class) = class else {
+            let Some(class) = deadline::within(ocf::timeout(&operation), found).await else {
                 let reason = format!("systemd did not say in time whether it has {kind}");
                 return Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason);
             };

@@ -20,6 +20,7 @@ use lockstep_base::process::{KillScope, kill_groups_of, terminate_groups_of};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
+use super::deadline::within;
 use super::environment;
 use super::redaction::{MARGIN, redact};
 
@@ -165,9 +166,9 @@ async fn capture(
 
     let mut output = Output::of(&mut child, keep);
     let input = child.stdin.take().map(|pipe| (pipe, invocation.input.as_slice()));
-    let ended = tokio::select! {
-        ended = attend(&mut child, &mut output, input) => ended,
-        () = deadline(invocation.timeout) => {
+    let ended = match within(invocation.timeout, attend(&mut child, &mut output, input)).await {
+        Some(ended) => ended,
+        None => {
             if at_deadline == AtDeadline::AskToEnd {
                 ask_to_end(&mut child, &mut output).await;
             }
@@ -226,13 +227,6 @@ async fn ask_to_end(child: &mut Child, output: &mut Output) {
     if let Some(group) = child.id() {
         terminate_groups_of(group);
         let _ = tokio::time::timeout(TIME_TO_LOG_OUT, attend(child, output, None)).await;
-    }
-}
-
-async fn deadline(timeout: Option<Duration>) {
-    match timeout {
-        Some(timeout) => tokio::time::sleep(timeout).await,
-        None => std::future::pending().await,
     }
 }
 
@@ -340,8 +334,21 @@ mod tests {
         use tokio::io::{AsyncBufReadExt, BufReader};
 
         let tell = "sh -c 'echo $$; exec sleep 600'";
-        for (wrapper, survives) in [("timeout 600", false), ("setsid --wait", true)] {
+        // The real programs need root.
+        let folder = tempfile::tempdir().unwrap();
+        for program in ["su", "runuser"] {
+            std::os::unix::fs::symlink("/bin/sh", folder.path().join(program)).unwrap();
+        }
+        let in_session = r#"-c 'setsid --wait "$@"; true' -"#;
+        for (wrapper, survives) in [
+            ("timeout 600".to_owned(), false),
+            ("setsid --wait".to_owned(), true),
+            (format!("./su {in_session}"), false),
+            (format!("./runuser {in_session} timeout 600"), false),
+            (format!("./su {in_session} setsid --wait"), true),
+        ] {
             let mut command = Command::new("sh");
+            command.current_dir(&folder);
             command.args(["-c", &format!("{wrapper} {tell}; true")]).process_group(0);
             let mut agent = command.stdout(Stdio::piped()).spawn().unwrap();
             let mut lines = BufReader::new(agent.stdout.take().unwrap()).lines();

@@ -25,6 +25,7 @@ use zbus::OwnedObjectPath;
 
 use self::manager::{Job, Manager, ManagerError};
 use self::unit::Override;
+use super::deadline::within;
 use super::metadata::{Described, service_description};
 use super::{Agent, Ending, Pending, Run, Services};
 use crate::analysis::redact::Secrets;
@@ -278,12 +279,8 @@ impl Systemd {
 impl Agent for Systemd {
     fn run(self: Arc<Self>, operation: Operation, _run: Run) -> Pending<Outcome> {
         Box::pin(async move {
-            let carried_out = self.carry_out(&operation);
-            let Some(timeout) = super::ocf::timeout(&operation) else {
-                return carried_out.await;
-            };
-            let ended = tokio::time::timeout(timeout, carried_out).await;
-            ended.unwrap_or_else(|_| {
+            let ended = within(super::ocf::timeout(&operation), self.carry_out(&operation)).await;
+            ended.unwrap_or_else(|| {
                 let (task, kind) = (&operation.task, &operation.agent.kind);
                 let reason = format!("{task} of systemd unit {kind} did not complete in time");
                 Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
