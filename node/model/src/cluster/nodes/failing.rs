@@ -4,6 +4,9 @@
 //! needs or runs well on: a failure on every node has its cause outside. Their timeout lets no failure expire if a
 //! service would move because of that. A service that has never answered its health check gets the same care.
 //!
+//! A banned instance of a clone just stops, and a replica cannot return without an operator. So an instance is only banned
+//! if that moves a primary or another service away from it.
+//!
 //! Each plan decides this again. It leaves the real failures alone, and adds attributes that the engine counts with them.
 
 use std::collections::BTreeSet;
@@ -34,6 +37,14 @@ struct Failures {
     is_unanswered: bool,
 }
 
+/// The state of a resource on a node on which it has failed.
+enum Standing {
+    /// It has been started there again.
+    Works,
+    Failed,
+    Absent,
+}
+
 /// A change of a transient attribute, which is only made if it does no harm.
 pub(in crate::cluster) struct Change {
     node: String,
@@ -46,13 +57,14 @@ impl Cluster {
     /// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
     /// let them expire.
     pub(in crate::cluster) fn avoid_failures(&mut self, now: Timestamp) -> Vec<Change> {
-        remove_corrections(&mut self.cib);
+        let corrected = remove_corrections(&mut self.cib);
         let all = notable_failures(&self.cib, now);
         let read = || lockstep_engine::Cluster::read(&self.cib, now).ok();
         let Some(read) = all.first().and_then(|_| guarded(read).flatten()) else {
             return Vec::new();
         };
-        let (mut bans, mut expiries) = (Vec::new(), Vec::new());
+        let may_ban = CurePolicy::of(&self.cib) == CurePolicy::Act;
+        let (mut bans, mut bans_of_instances, mut expiries) = (Vec::new(), Vec::new(), Vec::new());
         for failures in &all {
             let Some(resource) = failures.resource_in(&read.state) else { continue };
             let is_preset = |name| is_preset(&self.cib, &read.state, resource, name);
@@ -68,14 +80,45 @@ impl Cluster {
             };
             let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
             ban.iter().chain(&expiry).for_each(|change| change.undo(&mut self.cib));
-            // An instance of a clone would only stop, and could take the primary's role when it returns.
-            bans.extend(ban.filter(|_| threshold.is_some() && !failures.are_over(&read.state)));
             expiries.extend(expiry);
+            let Some(ban) = ban else { continue };
+            // The end of a ban that is in force could move a healthy service back.
+            let is_in_force = match failures.standing(&read.state) {
+                Standing::Works => continue,
+                Standing::Failed => false,
+                Standing::Absent => {
+                    !failures.is_unanswered
+                        && !corrected.contains(&(ban.node.clone(), ban.name.clone()))
+                }
+            };
+            match threshold {
+                _ if !may_ban && !is_in_force => {}
+                Some(_) => bans.push(ban),
+                None => bans_of_instances.push((ban, is_in_force)),
+            }
         }
-        if CurePolicy::of(&self.cib) == CurePolicy::Act {
-            self.make_harmless(&bans, now, Prospects::keep_the_services_of);
-        }
+        self.make_harmless(&bans, now, Prospects::keep_the_services_of);
+        self.ban_instances(&bans_of_instances, now);
         expiries
+    }
+
+    /// Makes the bans that leave each clone its majority, and that are already in force or move something.
+    fn ban_instances(&mut self, bans: &[(Change, bool)], now: Timestamp) {
+        if bans.is_empty() {
+            return;
+        }
+        let without_bans = self.policy.prospects(&self.cib, now);
+        let mut latest = None;
+        for (ban, is_in_force) in bans.iter().take(TRIALS) {
+            ban.make(&mut self.cib);
+            let with_ban = self.policy.prospects(&self.cib, now);
+            let moves = with_ban.have_new_places(latest.as_ref().unwrap_or(&without_bans));
+            if with_ban.are_as_good_as(&without_bans) && (*is_in_force || moves) {
+                latest = Some(with_ban);
+            } else {
+                ban.undo(&mut self.cib);
+            }
+        }
     }
 
     /// Lets the failures expire whose end moves no service.
@@ -120,15 +163,17 @@ fn failure_attributes(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-fn remove_corrections(cib: &mut Document) {
+/// Returns the nodes and the names of the removed attributes.
+fn remove_corrections(cib: &mut Document) -> BTreeSet<(String, String)> {
     let is_correction = |name| {
         places::failures_of(name).is_some_and(|(_, operation)| operation == Some(CORRECTION))
     };
     let found = failure_attributes(cib).filter(|(_, name)| is_correction(name));
-    for (node, name) in Vec::from_iter(found.map(|(node, name)| (node.to_owned(), name.to_owned())))
-    {
-        attributes::set_transient(cib, &node, &name, None);
+    let found = BTreeSet::from_iter(found.map(|(node, name)| (node.to_owned(), name.to_owned())));
+    for (node, name) in &found {
+        attributes::set_transient(cib, node, name, None);
     }
+    found
 }
 
 /// The failures that may ban a node or expire, the oldest first.
@@ -177,12 +222,16 @@ impl Failures {
         state.resources.iter().find(|it| self.concern(it))
     }
 
-    /// Whether the resource has been started there again, and works.
-    fn are_over(&self, state: &State) -> bool {
+    fn standing(&self, state: &State) -> Standing {
         let instances = state.resources.enumerate().filter(|(_, it)| self.concern(it));
-        instances.map(|(id, _)| &state.resource_states[id]).any(|seen| {
-            !seen.failed && seen.active_on.iter().any(|on| state.nodes[*on].name == self.node)
-        })
+        let there = instances
+            .map(|(id, _)| &state.resource_states[id])
+            .filter(|seen| seen.active_on.iter().any(|on| state.nodes[*on].name == self.node));
+        match there.map(|seen| seen.failed).min() {
+            Some(false) => Standing::Works,
+            Some(true) => Standing::Failed,
+            None => Standing::Absent,
+        }
     }
 
     fn has_expired(&self, now: Timestamp) -> bool {

@@ -71,6 +71,11 @@ impl Prospects {
         }) && !begun.any(|(service, ..)| has_primary(service))
     }
 
+    /// Whether an instance gets a node or a role that none of its service had before.
+    pub(crate) fn have_new_places(&self, before: &Self) -> bool {
+        !self.places.is_subset(&before.places)
+    }
+
     /// Whether each service keeps its roles, and half of its instances.
     pub(crate) fn keep_the_services_of(&self, before: &Self) -> bool {
         before.services.iter().all(|(service, before)| {

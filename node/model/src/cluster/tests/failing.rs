@@ -13,14 +13,19 @@ use crate::executor::Input;
 const EXPIRY_MS: u64 = 310_000;
 
 /// `web` prefers n1 to n2, and n2 to n3.
-fn serving(change: impl FnOnce(&mut Document)) -> Sim {
-    let xml = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
+const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
         <nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config><nodes/><resources>
         <primitive id="web" class="ocf" provider="lockstep" type="Dummy">
           <operations><op id="op" name="monitor" interval="10s"/></operations>
         </primitive></resources><constraints>
         <rsc_location id="a" rsc="web" node="n1" score="9"/><rsc_location id="b" rsc="web" node="n2" score="5"/>
         </constraints></configuration></cib>"#;
+
+fn serving(change: impl FnOnce(&mut Document)) -> Sim {
+    serving_from(CIB, change)
+}
+
+fn serving_from(xml: &str, change: impl FnOnce(&mut Document)) -> Sim {
     let mut cib = Document::parse(xml.as_bytes(), &Limits::default()).unwrap();
     edit::defaults::preset_failures(&mut cib);
     change(&mut cib);
@@ -125,4 +130,55 @@ fn a_service_does_not_move_while_the_cures_only_warn() {
     sim.run(3_000);
     assert_eq!(runs_on(&sim, "web"), ["n1"]);
     assert!(sim.operations(0).iter().all(|it| !it.contains("stop")));
+}
+
+#[test]
+fn a_service_that_has_left_a_node_stays_away_when_the_cures_begin_to_only_warn() {
+    let mut sim = serving(|_| {});
+    assert_eq!(fail(&mut sim, 3), "111");
+    let mut cib = sim.leading().cluster().cib().clone();
+    edit::option::set(&mut cib, CurePolicy::OPTION, "warn");
+    sim.configure_as(&cib.to_xml());
+    sim.run(3_000);
+    assert_eq!(CurePolicy::of(sim.leading().cluster().cib()), CurePolicy::Warn);
+    assert_eq!(fail(&mut sim, 4), "2222");
+}
+
+/// `db` has an instance on each node, and `web` runs beside its primary, or beside any instance.
+fn with_clone(is_promotable: bool) -> Sim {
+    let role = if is_promotable { "Promoted" } else { "Started" };
+    let preferences = String::from_iter([("n1", 900), ("n2", 500), ("n3", 100)].map(|(node, score)| {
+        format!(r#"<rsc_location id="l-{node}" rsc="c" role="{role}" node="{node}" score="{score}"/>"#)
+    }));
+    let clone = format!(
+        r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="{is_promotable}"/>
+        </meta_attributes><primitive id="db" class="ocf" provider="lockstep" type="Stateful"><operations>
+        <op id="o1" name="monitor" interval="10s"/><op id="o2" name="monitor" interval="9s" role="Promoted"/>
+        </operations></primitive></clone></resources><constraints>{preferences}
+        <rsc_colocation id="with" rsc="web" with-rsc="c" with-rsc-role="{role}" score="INFINITY"/>"#
+    );
+    serving_from(&CIB.replace("</resources><constraints>", &clone), |_| {})
+}
+
+/// Lets `db` fail three times on a node. Returns the nodes of `web` and of `db`.
+fn fail_instance(sim: &mut Sim, node: &str) -> [String; 2] {
+    for _ in 0..3 {
+        let (resource, failure) = ("db".to_owned(), Some("it has crashed".to_owned()));
+        sim.step_node(node, Input::Checked { resource, failure });
+        sim.run(15_000);
+    }
+    ["web", "db"].map(|name| runs_on(sim, name).join(" "))
+}
+
+#[test]
+fn an_instance_that_keeps_failing_is_only_banned_if_that_moves_something_and_leaves_a_majority() {
+    for is_promotable in [true, false] {
+        let mut sim = with_clone(is_promotable);
+        assert_eq!(fail_instance(&mut sim, "n3"), ["n1", "n1 n2 n3"], "{is_promotable}");
+        assert_eq!(fail_instance(&mut sim, "n1"), ["n2", "n2 n3"], "{is_promotable}");
+        sim.run(EXPIRY_MS);
+        assert_eq!(runs_on(&sim, "web"), ["n2"], "{is_promotable}");
+        let [_, instances] = fail_instance(&mut sim, "n2");
+        assert!(instances.split(' ').count() >= 2, "{is_promotable}: {instances}");
+    }
 }
