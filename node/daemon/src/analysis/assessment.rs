@@ -159,7 +159,8 @@ impl Knowledge {
         all.extend(ending.iter().map(|node| controllers::keeps_ending(node)));
         for (node, left_s) in self.facts.iter().flat_map(|facts| &facts.awaited) {
             placement.mark_unknown(node);
-            let mut problem = controllers::awaited(node, *left_s, &starting, &placement);
+            let mut problem =
+                controllers::awaited(node, *left_s, &starting, &placement, &self.voters);
             if ending.contains(node) {
                 problem.take_remedy_of(&controllers::keeps_ending(node));
             }

@@ -126,6 +126,7 @@ pub(super) fn awaited(
     left_s: u64,
     starting: &[String],
     placement: &Placement,
+    voters: &Voters,
 ) -> Problem {
     let is_only_there = |one: &&ResourceStatus| {
         let has_promoted = one.active.iter().any(|active| active.role == "promoted");
@@ -134,10 +135,20 @@ pub(super) fn awaited(
         !one.active.is_empty() && serving.all(|active| active.node == node)
     };
     let there = placement.resources.iter().filter(is_only_there).map(|one| one.id.clone());
-    let affects: Vec<String> = there.chain(starting.iter().cloned()).collect();
-    let severity = if affects.is_empty() { Severity::Warning } else { Severity::Error };
+    let mut affects = Vec::from_iter(there);
+    let severity =
+        if affects.is_empty() && starting.is_empty() { Severity::Warning } else { Severity::Error };
+    let mut cause = format!(
+        "its executor does not answer, and nothing is started until it does, or counts as lost in {left_s} s"
+    );
+    // An operator who reads "down" may start the service by hand.
+    if voters.answers(node) {
+        cause.push_str(". Its machine is on, so its services probably still run");
+        affects.clear();
+    }
+    affects.extend_from_slice(starting);
     let problem = Problem::new(severity, format!("The cluster waits for {node}"))
-        .because(&format!("its executor does not answer, and nothing is started until it does, or counts as lost in {left_s} s"))
+        .because(&cause)
         .at(node)
         .advised("wait: the cluster then continues by itself");
     Problem { affects, ..problem }

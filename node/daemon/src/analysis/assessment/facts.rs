@@ -127,6 +127,14 @@ pub struct Voters {
     pub controllers: Vec<String>,
 }
 
+impl Voters {
+    /// Whether a node has a controller that answers.
+    pub(super) fn answers(&self, node: &str) -> bool {
+        let mut silent = self.silent.keys().chain(&self.silent_learners);
+        self.controllers.iter().any(|it| it == node) && !silent.any(|it| it == node)
+    }
+}
+
 /// The controller on the host of a quorum device.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -46,6 +46,7 @@ struct Breakage {
     fencings: Vec<(i64, String)>,
     fencing_action: &'static str,
     silent: &'static [&'static str],
+    controllers: Vec<String>,
     /// What the controller of n3 knows.
     facts: Option<OwnFacts>,
     no_quorum: Option<&'static str>,
@@ -73,6 +74,7 @@ impl Default for Breakage {
             options: "",
             resources: WEB,
             web: History::Started,
+            controllers: Vec::new(),
             n1: UP,
             failed_fencing: None,
             n2: UP,
@@ -211,13 +213,30 @@ impl Breakage {
         let known = Knowledge {
             own: of_controller(&status),
             no_quorum: status.no_quorum.clone(),
-            voters: Voters { count: 3, silent, errors, ..Voters::default() },
+            voters: Voters {
+                count: 3,
+                silent,
+                errors,
+                controllers: self.controllers.clone(),
+                ..Voters::default()
+            },
             facts: self.facts.iter().cloned().collect(),
             drilled: Some(Drilled { reserve, problems: Vec::new() }),
             ..Knowledge::of_cib(cib, now, Past::told(fencings, NOW))
         };
         known.assess(Placement::take_from(&mut status)).write_into(&mut status);
         status
+    }
+}
+
+#[test]
+fn the_services_of_a_silent_executor_are_not_called_down_while_its_machine_answers() {
+    for (silent, is_down) in [(&[][..], false), (&["n1"], true)] {
+        let facts = Some(OwnFacts { awaited: [("n1".into(), 20)].into(), ..n3() });
+        let controllers = vec!["n1".into()];
+        let status = Breakage { facts, silent, controllers, ..Breakage::default() }.status();
+        let mut affected = status.amiss.iter().flatten().flat_map(|problem| &problem.affects);
+        assert_eq!(affected.any(|name| name == "web"), is_down, "{:?}", status.amiss);
     }
 }
 
