@@ -6,6 +6,7 @@ pub mod fuzzing;
 pub mod local_cluster;
 mod manifest;
 mod mistyped;
+mod overview;
 mod remoted;
 mod shared;
 #[cfg(test)]
@@ -35,6 +36,7 @@ use shared::output;
 /// Keeps services running when machines fail. Compatible with Pacemaker's configuration and agents.
 #[derive(Debug, Parser)]
 #[command(name = "lockstep", version, long_version = long_version(), arg_required_else_help = true)]
+#[command(help_template = overview::template(&Command::augment_subcommands(clap::Command::new(""))))]
 struct Cli {
     #[command(subcommand)]
     command: Command,

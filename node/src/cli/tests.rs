@@ -9,6 +9,20 @@ fn no_command_contradicts_itself() {
     Cli::command().debug_assert();
 }
 
+#[test]
+fn the_help_lists_each_command_once_where_scripts_look_for_it() {
+    let help = Cli::command().render_help().to_string();
+    let list = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+    let names = list.map_while(|line| line.strip_prefix("  ")?.split(' ').next());
+    let mut listed = Vec::from_iter(names.filter(|name| !name.is_empty()));
+    assert_eq!(listed.first(), Some(&"status"), "{help}");
+    let program = Cli::command();
+    let mut all = Vec::from_iter(program.get_subcommands().map(clap::Command::get_name));
+    listed.sort_unstable();
+    all.sort_unstable();
+    assert_eq!(listed, all);
+}
+
 /// Commands in a page: lines of shell blocks, and what stands between backquotes.
 fn commands(page: &str) -> Vec<&str> {
     let mut found = Vec::new();

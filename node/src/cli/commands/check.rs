@@ -27,7 +27,8 @@ const DRILLS_MS: u64 = 30_000;
     after_help = "Nothing is started or stopped. The exit code is 1 if a warning or an error remains.\n\n\
     Examples:\n  \
     lockstep check             check agents, units, secrets, fence devices, clocks and disks\n  \
-    lockstep check --node n2   only on n2"
+    lockstep check --node n2   only on n2\n\n\
+    For mistakes in the configuration, use `config verify`."
 )]
 pub(crate) struct Args {
     /// Check only this node

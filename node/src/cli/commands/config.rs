@@ -103,7 +103,8 @@ enum Command {
     )]
     Diff(diff::Args),
     /// List the changes of the configuration, with their times and authors
-    #[command(after_help = "Example: lockstep config history web --since yesterday")]
+    #[command(after_help = "Example: lockstep config history web --since yesterday\n\n\
+        For what the cluster has done by itself, use `history`.")]
     History(versions::HistoryArgs),
     /// Undo the last change, or return to a version
     ///
@@ -120,7 +121,8 @@ enum Command {
     #[command(after_help = "Example: lockstep config schema > cluster.schema.json")]
     Schema,
     /// Check a configuration for errors and warnings, without applying it
-    #[command(after_help = "Example: lockstep config verify cib.xml")]
+    #[command(after_help = "Example: lockstep config verify cib.xml\n\n\
+        To ask the machines whether they could run the services, use `check`.")]
     Verify {
         /// File with a CIB, or - for standard input; by default the running cluster's CIB
         file: Option<PathBuf>,

@@ -23,7 +23,8 @@ use crate::cli::shared::output;
     lockstep drill                        play all failures; nothing is changed\n  \
     lockstep drill --what n2,n3           play one failure, and show its steps\n  \
     lockstep drill --what rack=7          lose all machines with this attribute\n  \
-    lockstep drill --cib new.xml --check  test a configuration without a cluster")]
+    lockstep drill --cib new.xml --check  test a configuration without a cluster\n\n\
+    To preview a change, add --dry-run to its command.")]
 pub(crate) struct Args {
     /// Play only this failure: machines, an attribute of machines, a service or a saved incident
     #[arg(long, value_name = "FAILURE")]

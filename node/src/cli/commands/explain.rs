@@ -38,7 +38,8 @@ const TIME_FOR_PROOFS: Duration = Duration::from_secs(10);
         lockstep explain -x cib.xml vip --node node2     … only for node2\n  \
         lockstep explain -x cib.xml --node node2         what is wrong with node2\n  \
         lockstep explain -x cib.xml --action vip_stop_0  why an action happens, or cannot happen\n  \
-        lockstep explain -L vip                          the same for the running cluster")]
+        lockstep explain -L vip                          the same for the running cluster\n\n\
+        For something that has already happened, use `history explain`.")]
 pub(crate) struct Args {
     #[command(flatten)]
     question: Question,

@@ -30,7 +30,8 @@ use crate::cli::shared::output;
     lockstep history replay 17           repeat plan 17 and compare\n  \
     lockstep history explain 17 db       explain what it did to db\n  \
     lockstep history graph 17 --dot      its graph, for Graphviz\n  \
-    lockstep history input 17 > cib.xml  its input, for `lockstep simulate -x`")]
+    lockstep history input 17 > cib.xml  its input, for `lockstep simulate -x`\n\n\
+    For changes of the configuration, use `config history`.")]
 pub(crate) struct Args {
     #[command(subcommand)]
     command: Command,

@@ -108,7 +108,8 @@ enum Command {
     #[command(after_help = "Example: lockstep resource restart db")]
     Restart(restart::Args),
     /// Explain why a resource runs where it does
-    #[command(after_help = "Example: lockstep resource explain db")]
+    #[command(after_help = "Example: lockstep resource explain db\n\n\
+        For a file, a node or an action, use `explain`. For a past plan, use `history explain`.")]
     Explain(Explain),
     /// Wait until the cluster has nothing left to do
     #[command(after_help = "Example: lockstep resource wait --timeout 300")]

@@ -30,7 +30,8 @@ pub(crate) use plain::plain;
         lockstep simulate -x cib.xml -S               what would happen, and the result\n  \
         lockstep simulate -x cib.xml -S -d node2      … if node2 were shut down\n  \
         lockstep simulate -x cib.xml -sSQ -G out.xml  scores and transition graph for scripts\n  \
-        lockstep simulate -L -S -f node2              … if node2 of the running cluster failed")]
+        lockstep simulate -L -S -f node2              … if node2 of the running cluster failed\n\n\
+        This shows the engine's plan. For the outage that a failure would cause, use `drill`.")]
 pub(crate) struct Args {
     /// Read the CIB from FILE (plain or .bz2)
     #[arg(short = 'x', long, value_name = "FILE")]

@@ -21,7 +21,8 @@ use crate::cli::shared::output;
 #[command(after_help = "Examples:\n  \
         lockstep verify -x cib.xml       is it valid?\n  \
         lockstep verify -x cib.xml -V    what is wrong with it, and where?\n\n\
-        Exit codes: 0 valid, 78 there are errors or warnings")]
+        Exit codes: 0 valid, 78 there are errors or warnings\n\n\
+        This is for scripts that call crm_verify. Otherwise use `config verify`.")]
 pub(crate) struct Args {
     /// Check the running cluster's configuration (the default on a terminal)
     #[arg(short = 'L', long)]

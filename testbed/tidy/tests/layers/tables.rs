@@ -183,6 +183,7 @@ const NODE: Layers = &[
     ("cli/remoted", "the first process of a bundle's container"),
     ("cli/tools", "Pacemaker's tools"),
     ("cli/mistyped", "other programs' commands"),
+    ("cli/overview", "the list of commands in the help"),
     ("cli", "the table of commands"),
 ];
 
