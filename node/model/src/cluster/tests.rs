@@ -5,6 +5,7 @@ mod configuration;
 mod expiry;
 mod failing;
 mod held;
+mod launched;
 mod nodes;
 mod plans;
 mod primaries;

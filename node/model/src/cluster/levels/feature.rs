@@ -152,6 +152,9 @@ pub enum Feature {
     /// A remote node or guest does not become a member by the deletion of its resource.
     #[doc(hidden)]
     ForgetsFormerGuests,
+    /// A service with the option `container` counts as running while its state is unknown, because it is never probed.
+    #[doc(hidden)]
+    KeepsLaunchedServices,
 }
 
 impl Feature {
@@ -219,7 +222,8 @@ impl Feature {
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests
             | Self::StopsInsideGuestsFirst
-            | Self::ForgetsFormerGuests => 7,
+            | Self::ForgetsFormerGuests
+            | Self::KeepsLaunchedServices => 7,
         }
     }
 

@@ -1,8 +1,8 @@
 //! Services that may run where no probe can look for them.
 //!
 //! The cluster marks a resource whose state it does not know, and leaves the rest to the next plan's probe. With
-//! `resource-discovery` or `enable-startup-probes=false`, and on a lost node, the engine would take the resource for
-//! stopped instead.
+//! `resource-discovery`, `enable-startup-probes=false` or `container`, and on a lost node, the engine would take the
+//! resource for stopped instead.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +13,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
 use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{is_on, is_probe, resource};
 use crate::cluster::{Cluster, attributes, base_name, status};
@@ -32,7 +33,16 @@ impl Cluster {
                 [attributes::permanent(cib, node, name), attributes::transient(cib, node, name)];
             values.into_iter().flatten().any(|value| !edit::is_true(value))
         };
+        let names_container = || {
+            let mut all =
+                edit::section(cib, "resources").into_iter().flat_map(|it| cib.descendants(it));
+            all.any(|pair| {
+                cib.attr(pair, "name") == Some("container")
+                    && cib.parent(pair).is_some_and(|set| cib.name(set) == "meta_attributes")
+            })
+        };
         status::option(cib, "enable-startup-probes").and_then(boolean) == Some(false)
+            || Feature::KeepsLaunchedServices.is_in(self.versions.level()) && names_container()
             || self.remote_names().any(is_spared)
             || constraints
                 .any(|one| cib.attr(one, "resource-discovery").is_some_and(|how| how != "always"))
