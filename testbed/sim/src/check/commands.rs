@@ -8,6 +8,7 @@ use lockstep_model::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
+use lockstep_model::edit;
 
 use super::super::world::{MachineId, Part, World};
 
@@ -152,6 +153,19 @@ fn is_unmanaged(cib: &Document, node: &str, service: &str) -> bool {
     let is_it = |resource: &view::Resource| service.split(':').next() == Some(&resource.id);
     is_in_maintenance(cib, node)
         || view::resources(cib).iter().any(|resource| is_it(resource) && resource.unmanaged)
+        || is_in_unmanaged_bundle(cib, service)
+}
+
+/// The containers and addresses of a bundle have no elements of their own. Their names begin with the bundle's.
+fn is_in_unmanaged_bundle(cib: &Document, service: &str) -> bool {
+    let resources = edit::section(cib, "resources").into_iter();
+    resources.flat_map(|all| cib.children_named(all, "bundle")).any(|bundle| {
+        let options = cib.children_named(bundle, "meta_attributes").flat_map(|it| cib.children(it));
+        let mut options = options.filter_map(|pair| edit::nvpairs::name_and_value(cib, pair));
+        let rest = cib.id(bundle).and_then(|id| service.strip_prefix(id)).unwrap_or_default();
+        ["-docker-", "-podman-", "-ip-"].iter().any(|part| rest.starts_with(part))
+            && options.any(|option| option == ("is-managed", "false"))
+    })
 }
 
 /// Whether the state right after a command shows what the command promises.
