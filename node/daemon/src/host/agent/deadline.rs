@@ -24,13 +24,17 @@ pub(super) async fn within<T>(
 }
 
 async fn run_for(mut left: Duration) {
+    let mut was_late = false;
     while !left.is_zero() {
         let (began, step) = (Instant::now(), left.min(STEP));
         sleep(step).await;
         let took = began.elapsed();
-        if took < step + STEP {
-            left = left.saturating_sub(took);
+        let is_late = took >= step + STEP;
+        // An executor that is late at every step still has to time its agents out.
+        if !is_late || was_late {
+            left = left.saturating_sub(if is_late { step } else { took });
         }
+        was_late = is_late;
     }
 }
 
@@ -39,6 +43,17 @@ mod tests {
     use super::*;
 
     const TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
+
+    #[tokio::test(start_paused = true)]
+    async fn a_process_that_is_always_late_still_times_out() {
+        let work = async {
+            for _ in 0..100 {
+                tokio::time::advance(3 * STEP).await;
+                tokio::task::yield_now().await;
+            }
+        };
+        assert_eq!(within(TIMEOUT, work).await, None);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn only_the_time_without_pauses_counts() {
