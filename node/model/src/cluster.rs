@@ -5,11 +5,13 @@
 //! leader knows (connections, orders under way) is in [`crate::controller`].
 
 pub mod changelog;
+mod claims;
 pub mod command;
 mod configuration;
 pub mod event;
 pub mod fencing;
 mod invariants;
+mod ledger;
 pub mod levels;
 #[doc(hidden)]
 pub mod life;
@@ -44,10 +46,12 @@ use lockstep_base::hex::hex;
 
 use crate::orders::OrderKey;
 use crate::orders::tenure::{Services, Tenant};
+use claims::Backlog;
 use command::{Command, ControllerId, Entry, Epoch};
 use event::{Event, What};
 use fencing::records::{FencingRecord, Fencings};
 use fencing::senders::Senders;
+use ledger::Ledger;
 use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
@@ -185,6 +189,8 @@ pub struct Cluster {
     senders: Senders,
     latest_services: LatestServices,
     ticket_holders: Holders,
+    /// From level 7 on: where each service may run.
+    ledger: Ledger,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -201,6 +207,7 @@ struct Derived {
     diverged_from_snapshot: bool,
     /// Writes the inputs of plans.
     inputs: Rewriter,
+    backlog: Backlog,
 }
 
 impl Derived {
@@ -212,6 +219,7 @@ impl Derived {
             machines: BTreeMap::new(),
             diverged_from_snapshot: false,
             inputs: Rewriter::default(),
+            backlog: Backlog::default(),
         }
     }
 }
@@ -246,6 +254,7 @@ impl Cluster {
             senders: Senders::new(),
             latest_services: LatestServices::new(),
             ticket_holders: Holders::new(),
+            ledger: Ledger::default(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,
@@ -277,6 +286,9 @@ impl Cluster {
         self.find_remote_nodes();
         if self.has_lives() && !levels::feature::Feature::HasLives.is_in(former) {
             self.derive_lives();
+        }
+        if self.has_claims() && !levels::feature::Feature::KeepsClaims.is_in(former) {
+            self.enter_level_7();
         }
         // At the new level, the engine may decide differently. A new plan shows that now, and not
         // when something happens.
@@ -396,6 +408,7 @@ impl Cluster {
             self.record_change(original);
         }
         self.complete_removals(&mut happened);
+        self.claim_due_actions(&mut happened);
         self.note_watchdogs();
         self.compact_cib_if_due();
         let event = |what| Event { index, at: self.clock, what };

@@ -36,6 +36,7 @@ mod leading;
 mod limits;
 mod namesakes;
 mod open_orders;
+mod overdue;
 mod own_tenure;
 mod quorum_lost;
 mod released;
@@ -96,6 +97,8 @@ pub use hold_ups::HoldUp;
 pub use leading::arrivals::Exclusion;
 #[doc(hidden)]
 pub use leading::planning::Unready;
+#[doc(hidden)]
+pub use overdue::Overdue;
 #[doc(hidden)]
 pub use own_tenure::Halt;
 use quorum_lost::QuorumLost;
@@ -666,6 +669,7 @@ impl Controller {
         self.own.applied(&command, &self.settings);
         if let Some(leading) = &mut self.leading {
             leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
+            leading.recoveries.applied(&applied.events, &self.cluster, now.monotonic_ms);
         }
         out.extend(applied.events.into_iter().map(Effect::Event));
         if let Some(request) = request {

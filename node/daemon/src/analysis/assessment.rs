@@ -130,6 +130,7 @@ impl Knowledge {
         for facts in &mut self.facts {
             facts.repeated.clear();
             facts.hold_ups.clear();
+            facts.overdue.clear();
             facts.migrations.clear();
             facts.rivals.clear();
         }
@@ -182,6 +183,7 @@ impl Knowledge {
             if self.facts.iter().all(|facts| facts.repeated.is_empty()) {
                 all.extend(problems::failed_plans(&self.past));
             }
+            all.extend(waits::overdue(&self.facts, &starting, &self.past.being_started, &all));
         }
         health::add(self, &mut all);
         controllers::name_units(&mut all, &self.voters, &self.past);

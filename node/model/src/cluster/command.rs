@@ -307,6 +307,11 @@ pub enum NodeNews {
         progress: Progress,
         services: Services,
     },
+    /// This process and the log may disagree about these services.
+    Differs {
+        process: u64,
+        services: Services,
+    },
 }
 
 /// What a rolling restart does on each machine.
@@ -372,6 +377,7 @@ impl Command {
             Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
             Self::Rollout { .. } => Feature::RollsOut.since(),
             Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
+            Self::Life { news: NodeNews::Differs { .. }, .. } => Feature::KeepsClaims.since(),
             Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
             Self::Overtake { .. } => Feature::Overtakes.since(),
             Self::Rotation { .. } => Feature::RotatesAuthority.since(),

@@ -2,5 +2,7 @@
 
 pub(super) mod additions;
 pub mod feature;
+mod level_7;
 pub(super) mod released;
+pub(super) mod rivals;
 pub mod versions;

@@ -7,7 +7,7 @@ mod interrupted;
 pub(crate) mod migrations;
 pub(super) mod remains;
 mod removed;
-pub(super) mod rivals;
+mod roles;
 pub(crate) mod sent_as;
 pub(super) mod skipped;
 mod survivors;

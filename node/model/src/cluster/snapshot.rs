@@ -23,6 +23,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::fencing::records::Fencings;
 use super::fencing::senders::Senders;
+use super::ledger::Ledger;
 use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
@@ -42,7 +43,7 @@ use super::{Cluster, Derived, Leadership, NodeRecord};
 mod tests;
 
 /// The latest layout that this program knows.
-pub(super) const NEWEST: u16 = 8;
+pub(super) const NEWEST: u16 = 9;
 const COMPRESSED: u16 = 6;
 /// The oldest supported layout. Earlier ones were never released.
 const OLDEST: u16 = 4;
@@ -70,9 +71,8 @@ struct Snapshot {
     joined_after: BTreeMap<String, u64>,
 }
 
-/// Layout 8. Layouts that are still written for older members are shorter: layout 7 lacks the last part, layout 5 also
-/// the third, and layout 4 also the second.
-type Newest = (Snapshot, Earlier, Additions, OfLevel6);
+/// Layout 9. Layouts 8, 7, 5 and 4, which are still written for older members, each lack one more part at the end.
+type Newest = (Snapshot, Earlier, Additions, OfLevel6, Ledger);
 
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
@@ -134,7 +134,7 @@ impl Frozen {
     }
 
     fn write(&self, to: impl Write) -> io::Result<()> {
-        let Self { layout, parts: (snapshot, earlier, additions, of_level_6) } = self;
+        let Self { layout, parts: (snapshot, earlier, additions, of_level_6, ledger) } = self;
         let mut to = BufWriter::new(to);
         to.write_all(&layout.to_le_bytes())?;
         codec::write(snapshot, &mut to)?;
@@ -148,6 +148,11 @@ impl Frozen {
         }
         if *layout >= 8 {
             codec::write(of_level_6, &mut to)?;
+        }
+        if *layout >= 9 {
+            codec::write(ledger, &mut to)?;
+        } else {
+            debug_assert_eq!(*ledger, Ledger::default(), "lost in layout {layout}");
         }
         to.flush()
     }
@@ -207,6 +212,9 @@ fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
     if layout < 8 {
         lacking.extend(codec::encode(&OfLevel6::default()));
     }
+    if layout < 9 {
+        lacking.extend(codec::encode(&Ledger::default()));
+    }
     codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
 }
 
@@ -256,6 +264,7 @@ impl Cluster {
             senders,
             latest_services,
             ticket_holders,
+            ledger,
             derived: _,
             policy: _,
         } = self;
@@ -297,7 +306,7 @@ impl Cluster {
             latest_services.clone(),
             ticket_holders.clone(),
         );
-        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6);
+        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6, ledger.clone());
         Frozen { layout: versions.layout(), parts }
     }
 
@@ -307,7 +316,7 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6) = decode(bytes)?;
+        let (snapshot, earlier, additions, of_level_6, ledger) = decode(bytes)?;
         let (
             lives,
             [carried, carried_before],
@@ -345,6 +354,7 @@ impl Cluster {
             senders,
             latest_services,
             ticket_holders,
+            ledger,
             earlier,
             additions,
             derived: Derived::new(name),

@@ -46,7 +46,7 @@ pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
-pub(super) use presence::{FailedStop, Presence};
+pub(super) use presence::{ABSENT, FailedStop, Presence};
 pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;
 

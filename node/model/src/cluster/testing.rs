@@ -13,6 +13,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, Entry, NodeNews, VERSION};
 use super::event::What;
+use super::plans::action::{instance, interval_ms};
 use super::plans::policy::{ActionResult, Digest, Planned, Policy};
 use super::plans::transition::Transition;
 use super::{Cluster, Refusal, digest_of, status};
@@ -267,7 +268,11 @@ impl Rig {
     pub fn report(&mut self, node: &str, key: (u64, u32), code: i32) -> Result<(), Refusal> {
         let record = &self.replicas[0].nodes()[node];
         let (journal, sequence) = (record.journal, record.applied + 1);
-        let report = report(sequence, key, code);
+        let mut report = report(sequence, key, code);
+        if let Some(action) = self.cluster().transition().and_then(|it| it.action_of(report.key)) {
+            report.resource = instance(action).unwrap_or_default().to_owned();
+            (report.task, report.interval_ms) = (action.task.clone(), interval_ms(action));
+        }
         self.apply(Command::Report { node: node.into(), journal, report })
     }
 

@@ -117,7 +117,7 @@ fn subject(action: &GraphAction) -> Option<String> {
     }
 }
 
-fn in_words(action: &GraphAction) -> String {
+pub(super) fn in_words(action: &GraphAction) -> String {
     let node = action.node.as_ref().map_or("", |node| &node.name);
     let task = match action.to_task() {
         Task::Fence => return format!("the fencing of {node}"),

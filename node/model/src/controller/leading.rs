@@ -4,6 +4,7 @@
 //! executors, and the log contains the rest.
 
 pub(super) mod arrivals;
+mod greetings;
 mod lost_entries;
 mod migrations;
 pub(super) mod planning;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use lockstep_base::moment::Moment;
 
 use self::arrivals::Arrivals;
+use self::greetings::Greeting;
 use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
 use super::connections::Pending;
@@ -21,6 +23,7 @@ use super::delays::Delays;
 use super::fencing::resets::Reset;
 use super::health::Cures;
 use super::open_orders::{OpenOrder, Unanswered};
+use super::overdue::PlannedRecoveries;
 use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
@@ -69,6 +72,7 @@ struct Following {
     /// Whether its journal may lack services of its machine's present boot.
     has_forgotten: bool,
     progress: Progress,
+    greeting: Greeting,
     /// Whether its journal was ahead of the log, which now has its account.
     is_caught_up_with: bool,
     /// Whether it has followed a leader of a later term.
@@ -126,6 +130,7 @@ pub(super) struct Leading {
     /// When a failure expires after the plan with this number.
     expiry: (u64, Option<i64>),
     pub(super) repeats: Repeats,
+    pub(super) recoveries: PlannedRecoveries,
     pub(super) former_relatives: FormerRelatives,
     pub(super) cures: Cures,
     pub(super) arrivals: Arrivals,
@@ -200,6 +205,7 @@ impl Leading {
             changed_at_ms: now_ms,
             expiry: (0, None),
             repeats: Repeats::default(),
+            recoveries: PlannedRecoveries::default(),
             former_relatives: FormerRelatives::default(),
             cures: Cures::default(),
             arrivals: Arrivals::default(),
@@ -311,6 +317,11 @@ impl Leading {
             Command::Life { node, news: NodeNews::Ahead { .. } } => {
                 self.caught_up_with(node, now_ms)
             }
+            Command::Life { node, news: NodeNews::Differs { .. } } => {
+                if let Some(following) = self.nodes.get_mut(node) {
+                    (following.greeting, following.proposed_change) = (Greeting::Agreed, false);
+                }
+            }
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
@@ -333,7 +344,10 @@ impl Leading {
             Command::Plan { .. } | Command::Overtake { .. } => self.proposed_plan = None,
             Command::NodeUp { node, .. }
             | Command::NodeLost { node, .. }
-            | Command::Life { node, news: NodeNews::Hello { .. } | NodeNews::Ahead { .. } } => {
+            | Command::Life {
+                node,
+                news: NodeNews::Hello { .. } | NodeNews::Ahead { .. } | NodeNews::Differs { .. },
+            } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
@@ -403,6 +417,7 @@ impl Controller {
         match message {
             FromExecutor::Holds { services, progress } => {
                 (following.services, following.progress) = (Some(services), progress);
+                following.greeting.renew();
                 following.has_forgotten =
                     self.cluster.has_forgotten(&node, peer.tenant(), progress.reported);
             }
@@ -571,10 +586,12 @@ impl Controller {
             if following.is_behind(applied, now.monotonic_ms) {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
             }
+            following.compare_greeting(&self.cluster, peer);
             if !following.proposed_change
                 && !following.awaits_promotion(&self.cluster, executor, now.monotonic_ms)
                 && let Some(command) = arrival(&self.cluster, peer, following)
                     .or_else(|| following.account(&self.cluster, peer))
+                    .or_else(|| following.greeting.news(&self.cluster, peer))
             {
                 following.proposed_change = true;
                 out.push(propose(now, command));
@@ -627,10 +644,9 @@ impl Controller {
         let has_news = |(node, peer): &(&String, &Peer)| {
             let record = self.cluster.nodes().get(*node).filter(|it| is_of(it, &peer.executor));
             record.is_some_and(|record| {
-                leading
-                    .nodes
-                    .get(*node)
-                    .is_none_or(|it| !it.has_stood || it.unplanned > record.applied)
+                leading.nodes.get(*node).is_none_or(|it| {
+                    !it.has_stood || it.unplanned > record.applied || it.greeting.differs()
+                })
             })
         };
         let is_at_work = |(key, _): &(&OrderKey, &OpenOrder)| !key.is_planned();

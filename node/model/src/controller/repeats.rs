@@ -17,7 +17,7 @@ use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
 use crate::cluster::command::Command;
 use crate::cluster::event::{Event, What, describe};
 use crate::cluster::nodes::cure_policy::CurePolicy;
-use crate::cluster::plans::action::{interval_ms, is_probe, resource};
+use crate::cluster::plans::action::{interval_ms, is_probe, is_recovery, resource};
 use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, base_name};
 use crate::orders::{Outcome, Report, Status};
@@ -351,10 +351,6 @@ fn followers(plan: &Transition, synapse: u32) -> BTreeSet<u32> {
         open.extend(plan.followers(at).iter().filter(|next| found.insert(**next)));
     }
     found
-}
-
-fn is_recovery(action: &GraphAction) -> bool {
-    action.primitive.is_some() && matches!(action.to_task(), Task::Start | Task::Promote)
 }
 
 /// The starts and promotions among them.

@@ -97,6 +97,7 @@ const MODEL: Layers = &[
     ("edit", "changes of configurations"),
     ("cluster/levels/feature", "what each level of a group brings"),
     ("cluster/life", "whether anything may still run on a node"),
+    ("cluster/ledger", "which service may run on which node"),
     ("cluster/command", "what can change the replicated state"),
     ("cluster/status", "the CIB's status section"),
     ("cluster", "the replicated state"),

@@ -8,7 +8,7 @@ use lockstep_base::moment::Moment;
 use lockstep_consensus::log::Damage;
 use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
-use lockstep_model::controller::{Controller, Exclusion, HoldUp, Repeated, Unready, Wait};
+use lockstep_model::controller::{Controller, Exclusion, HoldUp, Overdue, Repeated, Unready, Wait};
 use serde::{Deserialize, Serialize};
 
 use crate::api::types::ControllerLinks;
@@ -42,6 +42,9 @@ pub struct OwnFacts {
     /// Running actions that other work waits for.
     #[doc(hidden)]
     pub hold_ups: Vec<HoldUp>,
+    /// The resources whose start or promotion has been planned for a long time.
+    #[doc(hidden)]
+    pub overdue: Vec<Overdue>,
     /// The nodes whose fencing waits, because the cluster needs their votes; each with the seconds that are left.
     #[doc(hidden)]
     pub spared: Vec<(String, Option<u64>)>,
@@ -94,6 +97,7 @@ impl OwnFacts {
             ending: controller.ending_executors(now).map(str::to_owned).collect(),
             unconnected: controller.unconnected_nodes(now),
             hold_ups: controller.hold_ups(now),
+            overdue: controller.overdue(now),
             spared: spared.collect(),
             held: waiting.iter().map(|(order, why)| (order.to_string(), why.to_string())).collect(),
             repeated: controller.repeated(),

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
-use lockstep_model::controller::{HoldUp, Unready};
+use lockstep_model::controller::{HoldUp, Overdue, Unready};
 
 use super::{Knowledge, OwnFacts, Voters};
-use crate::analysis::problems::{Problem, repeated};
+use crate::analysis::problems::{Problem, duration, repeated};
 
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
 const SHOWN: usize = 3;
@@ -71,6 +71,41 @@ pub(super) fn pauses(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
         }
     }
     all
+}
+
+/// The services that have been about to start for a long time, and that no other error explains.
+pub(super) fn overdue(
+    facts: &[OwnFacts],
+    starting: &[String],
+    being_started: &BTreeSet<String>,
+    known: &[Problem],
+) -> Option<Problem> {
+    let errors = known.iter().filter(|problem| problem.severity == Severity::Error);
+    let explained =
+        BTreeSet::from_iter(errors.flat_map(|it| it.resource.iter().chain(&it.affects)));
+    let late = Vec::from_iter(facts.iter().flat_map(|facts| &facts.overdue).filter(|it| {
+        let name = &it.resource;
+        starting.contains(name) && !being_started.contains(name) && !explained.contains(name)
+    }));
+    let first = late.iter().find(|it| it.waits_for.is_some()).or(late.first())?;
+    let Overdue { resource, waited_s, plans, waits_for } = first;
+    let others = match late.len() - 1 {
+        0 => " has".to_owned(),
+        count => format!(" and {count} more have"),
+    };
+    let time = duration(i64::try_from(*waited_s).unwrap_or(i64::MAX));
+    let step = waits_for.as_deref().unwrap_or("other actions of the plan");
+    let attempts = if *plans > 1 {
+        format!(", and {plans} plans have not got further")
+    } else {
+        String::new()
+    };
+    let problem = Problem::new(Severity::Error, format!("{resource}{others} been down for {time}"))
+        .because(&format!("it waits for {step}{attempts}"))
+        .of(resource)
+        .advised("this shows the plans, and why they have ended:")
+        .helped_by("lockstep history list");
+    Some(Problem { affects: late.iter().map(|it| it.resource.clone()).collect(), ..problem })
 }
 
 fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Problem {
@@ -140,6 +175,27 @@ fn unfinished_migration(resource: &str, node: &str) -> Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_overdue_start_is_an_error_unless_it_is_under_way_or_explained() {
+        let late = |name: &str| Overdue {
+            resource: name.to_owned(),
+            waited_s: 130,
+            plans: 9,
+            waits_for: Some("the probe of fs on vm1".to_owned()),
+        };
+        let names = ["db", "dns", "mail", "moving", "web"];
+        let facts = OwnFacts { overdue: names.map(late).into(), ..OwnFacts::default() };
+        let starting = ["db", "dns", "mail", "web"].map(str::to_owned);
+        let known = [Problem::new(Severity::Error, "mail waits").of("mail")];
+        let problem = overdue(&[facts], &starting, &["dns".into()].into(), &known).unwrap();
+        let text = "db and 1 more have been down for 2 minutes: it waits for the probe of fs on vm1, and 9 plans \
+                    have not got further";
+        assert_eq!(
+            (problem.text.as_str(), problem.affects),
+            (text, vec!["db".into(), "web".into()])
+        );
+    }
 
     #[test]
     fn a_start_that_is_held_back_is_an_error_unless_the_service_runs_or_is_being_probed() {

@@ -90,8 +90,21 @@ pub(super) fn all(seen: &Seen<'_>) -> Vec<Down> {
     }
     let state = &seen.cluster.state;
     let top = seen.explainer.top().filter(|id| !state.resources[*id].removed);
-    let down = top.flat_map(|id| within(seen, id));
+    let down = top.flat_map(|id| {
+        let outside = within(seen, id);
+        // Containers that are down explain everything inside them.
+        let inside = service_in(seen, id).filter(|_| outside.is_empty() && !is_starting(seen, id));
+        outside.into_iter().chain(inside.into_iter().flat_map(|service| within(seen, service)))
+    });
     down.filter(|down| !is_device_of_last_node(seen, down)).collect()
+}
+
+/// The clone that runs in the containers of a bundle.
+pub(super) fn service_in(seen: &Seen<'_>, bundle: ResourceId) -> Option<ResourceId> {
+    match &seen.cluster.state.resources[bundle].variant {
+        Variant::Bundle(it) => it.child.filter(|_| is_wanted(seen, bundle)),
+        _ => None,
+    }
 }
 
 /// Whether this is a fence device that a constraint keeps off the last available node, and that fences only that node.
@@ -120,7 +133,9 @@ pub(super) fn starting(seen: &Seen<'_>) -> Vec<String> {
     let top = seen.explainer.top().filter(|id| !state.resources[*id].removed);
     let sent = migrated_away(seen.cib);
     let mut runs: BTreeMap<&str, bool> = BTreeMap::new();
-    for id in top.flat_map(|id| parts(seen, id)) {
+    for id in
+        top.flat_map(|id| [Some(id), service_in(seen, id)]).flatten().flat_map(|id| parts(seen, id))
+    {
         let name = state.resources[id].config_id.as_str();
         let mut nodes = state.resource_states[id].active_on.iter();
         let is_active = nodes.any(|node| !sent.contains(&(&state.nodes[*node].name, name)));

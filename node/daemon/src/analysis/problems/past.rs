@@ -7,7 +7,7 @@ use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::nodes::rollout::Rollout;
-use lockstep_model::cluster::plans::transition::Progress;
+use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::{Cluster, status};
 
 /// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
@@ -40,6 +40,8 @@ pub struct Past {
     pub(super) receivers: Vec<(String, String)>,
     /// Whether the latest plan is complete, and no other is due.
     pub(super) is_idle: bool,
+    /// The services whose actions in that plan wait for each other.
+    pub(super) stuck: BTreeSet<String>,
     pub(super) failed_plans: Option<FailedPlans>,
     /// The latest rolling restart.
     pub(super) rollout: Rollout,
@@ -116,6 +118,7 @@ impl Past {
                 .collect(),
             receivers: cluster.receivers().map(|(to, it)| (to.to_owned(), it.to_owned())).collect(),
             is_idle: is_idle(cluster, now),
+            stuck: cluster.transition().map(Transition::stuck_services).unwrap_or_default(),
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),
             rollout_author: author.map(|(user, node)| format!("{user} on {node}")),

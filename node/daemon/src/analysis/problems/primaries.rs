@@ -25,7 +25,8 @@ pub(super) fn vacancies(seen: &Seen<'_>) -> Vec<Vacancy> {
     if !seen.is_live || seen.cluster.config.options.stop_all_resources {
         return Vec::new();
     }
-    seen.explainer.top().filter_map(|id| vacancy(seen, id)).collect()
+    let services = seen.explainer.top().map(|id| down::service_in(seen, id).unwrap_or(id));
+    services.filter_map(|id| vacancy(seen, id)).collect()
 }
 
 fn vacancy(seen: &Seen<'_>, id: ResourceId) -> Option<Vacancy> {

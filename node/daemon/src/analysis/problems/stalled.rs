@@ -14,6 +14,7 @@ pub(super) fn add_idle(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     if !past.is_idle {
         return;
     }
+    add_stuck(past, overview);
     let now = Timestamp::utc(past.now);
     let moving = moving(seen);
     let has_work = !moving.is_empty() || !overview.starting.is_empty();
@@ -34,6 +35,23 @@ pub(super) fn add_idle(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
         overview.down.insert(name.clone(), problem.reason().to_owned());
     }
     overview.problems.push(Problem { affects: due, ..problem });
+}
+
+/// The engine can order actions in a circle, for example if a guest depends on something inside it.
+fn add_stuck(past: &Past, overview: &mut Overview) {
+    let stuck = past.stuck.iter().filter(|name| !overview.down.contains_key(*name));
+    let stuck = Vec::from_iter(stuck.cloned());
+    let Some(first) = stuck.first() else { return };
+    let problem = Problem::new(Severity::Error, "The plan cannot be carried out")
+        .because(&format!("the actions for {} wait for each other", listed(&stuck)))
+        .of(first)
+        .advised("delete a constraint that puts one of them inside another, or orders them in a circle. See:")
+        .helped_by("lockstep history show");
+    for name in stuck.iter().filter(|name| overview.starting.contains(name)) {
+        overview.unprobed.remove(name);
+        overview.down.insert(name.clone(), problem.reason().to_owned());
+    }
+    overview.problems.push(Problem { affects: stuck, ..problem });
 }
 
 /// The running services that the engine would put on other nodes.

@@ -67,7 +67,7 @@ impl Cluster {
     }
 
     /// Whether a node may still run after the fencing with this report.
-    pub(super) fn may_outlive(&self, target: &str, report: &str) -> bool {
+    pub(in crate::cluster) fn may_outlive(&self, target: &str, report: &str) -> bool {
         let devices = self.fence_devices();
         let one_takes_access =
             devices.iter().any(|it| it.only_takes_access() && it.can_fence(target));

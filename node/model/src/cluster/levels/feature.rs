@@ -131,9 +131,6 @@ pub enum Feature {
     /// The option `placement-strategy` can be `fit`.
     #[doc(hidden)]
     PlacesToFit,
-    /// A failed probe leaves the role of its instance open. No plan carries a promotion that waits for it.
-    #[doc(hidden)]
-    DoubtsFailedProbes,
     /// An inquiry only counts a failed probe on an uninvolved node if `strict-inquiries` asks for that.
     #[doc(hidden)]
     SparesBystanders,
@@ -155,6 +152,9 @@ pub enum Feature {
     /// A service with the option `container` counts as running while its state is unknown, because it is never probed.
     #[doc(hidden)]
     KeepsLaunchedServices,
+    /// No service is started, promoted or migrated without a claim in the ledger.
+    #[doc(hidden)]
+    KeepsClaims,
 }
 
 impl Feature {
@@ -216,14 +216,14 @@ impl Feature {
             | Self::UnfencesAfterChanges
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
-            Self::DoubtsFailedProbes
-            | Self::SparesBystanders
+            Self::SparesBystanders
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests
             | Self::StopsInsideGuestsFirst
             | Self::ForgetsFormerGuests
-            | Self::KeepsLaunchedServices => 7,
+            | Self::KeepsLaunchedServices
+            | Self::KeepsClaims => 7,
         }
     }
 

@@ -90,7 +90,8 @@ impl Versions {
             2..=4 => 5,
             // Layout 6 stands for compression.
             5 => 7,
-            _ => 8,
+            6 => 8,
+            _ => 9,
         }
     }
 

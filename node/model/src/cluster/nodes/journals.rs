@@ -69,6 +69,7 @@ impl Cluster {
         let record = record.ok_or(Refusal::Superseded)?;
         record.applied = record.applied.max(progress.reported);
         self.latest_services.insert(node.to_owned(), record.applied);
+        self.follow_unexplained(node, services);
         self.before_forgetting(node, news);
         self.forget_all_for_probes(node, news);
         for (resource, service) in services {

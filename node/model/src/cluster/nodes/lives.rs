@@ -136,6 +136,9 @@ impl Cluster {
         if let Some(record) = self.nodes.get_mut(node) {
             record.online = life.phase == Phase::Up;
         }
+        if matches!(event, Event::Hello(_) | Event::Silence { .. }) {
+            self.ledger.doubt_node(node);
+        }
         Ok((self.lives.insert(node.to_owned(), life.clone()), life))
     }
 
@@ -166,6 +169,9 @@ impl Cluster {
             NodeNews::Misnumbered { process, report } => {
                 self.misnumbered_report(&node, process, report, news)
             }
+            NodeNews::Differs { process, services } => {
+                self.probe_differences(&node, process, &services, news)
+            }
         }
     }
 
@@ -180,7 +186,7 @@ impl Cluster {
         if self.is_removed(&node) || self.is_held(&node) {
             return Err(Refusal::Superseded);
         }
-        let was_off = self.is_off(&node);
+        let (was_off, is_same_boot) = (self.is_off(&node), self.is_same_boot(&node, tenant));
         let (before, life) = self.live(&node, &self.hello(&node, tenant, !services.is_empty()))?;
         let was_up = before.as_ref().is_some_and(|before| before.phase == Phase::Up);
         let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
@@ -192,9 +198,13 @@ impl Cluster {
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
         self.list_node(&node, tenant, acknowledged, news);
         if is_new_tenure {
+            self.follow_new_tenure(&node, is_same_boot, services);
             self.begin_tenure(&node, services, news);
         } else if is_new_process {
             status::recurring::forget_all(&mut self.cib, &node);
+        }
+        if tenant.tenure.is_some() {
+            self.follow_greeting(&node, services);
         }
         if !is_new_tenure && !was_up && tenant.tenure.is_some() {
             self.settle_marks(&node, services);
@@ -311,7 +321,8 @@ impl Cluster {
         }
         services.retain(|resource, _| !said.stopped.contains(resource));
         services.extend(said.running.clone());
-        self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
+        let (_, life) = self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
+        self.follow_sign_off(node, &life.phase);
         let was_in_use = self.shows_activity(node);
         self.forget_stopped(node, &said.stopped);
         // An operator shuts such a machine down in order to repair it.
@@ -388,7 +399,9 @@ impl Cluster {
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
-        if self.note_sender(node, report.filter(|_| proof != Proof::Watchdog), news) {
+        let report = report.filter(|_| proof != Proof::Watchdog);
+        self.follow_fencing(node, target, report, &phase);
+        if self.note_sender(node, report, news) {
             self.interrupt(&format!("{node} is off, and sends no more services"), news);
         }
         self.is_fenced(node, "off", news);

@@ -217,6 +217,7 @@ impl Cluster {
         }
         // First, because the plan gives up its actions on a node by that node's record.
         self.interrupt(&format!("node {node} was removed"), news);
+        self.forget_claims_of(node);
         self.nodes.remove(node);
         self.lives.remove(node);
         self.latest_services.remove(node);

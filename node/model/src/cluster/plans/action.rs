@@ -70,6 +70,11 @@ pub fn ends_service(action: &GraphAction) -> bool {
     action.kind == GraphActionKind::Resource && does_less
 }
 
+/// Whether it starts or promotes a service.
+pub(crate) fn is_recovery(action: &GraphAction) -> bool {
+    action.primitive.is_some() && matches!(action.to_task(), Task::Start | Task::Promote)
+}
+
 /// Whether it starts, stops, moves, promotes or demotes a service.
 pub(in crate::cluster) fn changes_role(action: &GraphAction) -> bool {
     let does_more = matches!(action.to_task(), Task::Start | Task::Promote);

@@ -3,8 +3,7 @@
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
-use crate::cluster::levels::feature::Feature;
-use crate::cluster::probes::rivals::FailedProbes;
+use crate::cluster::levels::rivals::FailedProbes;
 
 /// Each names its node.
 #[derive(Clone, Copy, Debug)]
@@ -26,21 +25,21 @@ impl Cluster {
         action: &GraphAction,
     ) -> Option<Obstacle<'_>> {
         let fenced_end = self.sender_against(action).or_else(|| self.receiver_against(action));
-        fenced_end
-            .map(Obstacle::Migration)
-            .or_else(|| self.rival_of(action, failed_probes).map(Obstacle::Rival))
+        let rival = || {
+            if self.has_claims() {
+                self.claim_against(self.transition.as_ref()?.synapse_of(action.id)?)
+            } else {
+                self.rival_of(action, failed_probes)
+            }
+        };
+        fenced_end.map(Obstacle::Migration).or_else(|| rival().map(Obstacle::Rival))
     }
 
     /// Whether an action waits for a node. That has no time limit, and a plan that carried the action would withhold all
     /// related work meanwhile.
     pub(super) fn waits_for_node(&self, action: &GraphAction) -> bool {
-        let failed_probes = if Feature::DoubtsFailedProbes.is_in(self.versions.level()) {
-            FailedProbes::ProveNothing
-        } else {
-            FailedProbes::LowerRoles
-        };
         self.connects_in_vain(action)
             || self.abandons_services(action)
-            || self.obstacle_if(failed_probes, action).is_some()
+            || self.obstacle_if(FailedProbes::LowerRoles, action).is_some()
     }
 }

@@ -16,6 +16,7 @@ use super::follow_up::EARLIER_ENDED;
 use super::history::{Record, SavedPlan};
 use super::policy::Planned;
 use super::transition::Transition;
+use crate::cluster::claims::Backlog;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
 use crate::cluster::fencing::self_fencing::is_switching_off;
@@ -112,6 +113,9 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         self.planned = number;
+        self.withdraw_unsent_claims(
+            &carried.iter().filter_map(|it| Some(it.running?.key)).collect(),
+        );
         let reason = self.wanted.take().unwrap_or_else(|| "periodic recheck".into());
         let now = Timestamp { seconds: self.clock, offset: utc_offset };
         let mut next = NextPlan { number, now, carried, news };
@@ -145,6 +149,7 @@ impl Cluster {
         self.history.add_record(successor, is_routine);
         self.endings.keep_saved(&self.history);
         self.previous = self.transition.take();
+        self.derived.backlog = Backlog::default();
     }
 
     /// Puts the engine's graph into force, behind the actions that have to come first.

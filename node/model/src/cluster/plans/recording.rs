@@ -144,6 +144,9 @@ impl Cluster {
         let has_stopped = success && task == Task::Stop;
         let is_doubted = has_stopped && self.doubt_stop(node, resource);
         let is_ignored = meta(action, "on_fail") == Some("ignore");
+        if !success {
+            self.follow_failure(node, action, order, outcome);
+        }
         if !success && task == Task::Stop {
             self.note_failed_stop(node, resource, is_ignored);
         }

@@ -2,7 +2,7 @@
 
 use lockstep_engine::graph::GraphAction;
 
-use super::action::resource;
+use super::action::{instance, resource};
 use super::kind::{Kind, Then};
 use super::policy::ActionResult;
 use super::transition::{Progress, Transition};
@@ -53,7 +53,16 @@ impl Cluster {
         Ok(())
     }
 
-    fn apply_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
+    fn apply_report(&mut self, node: &str, report: Report, news: &mut Vec<What>) {
+        let is_contested = self.follow_report(node, &report);
+        let reason = is_contested.then(|| format!("{} was found on {node}", report.resource));
+        self.record_report(node, report, news);
+        if let Some(reason) = reason {
+            self.interrupt(&reason, news);
+        }
+    }
+
+    fn record_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
         self.note_new_service(node, &report);
         self.discount_late_pill(&mut report);
         // The time of the log, at which the cluster could react. Otherwise a failure might count as
@@ -273,6 +282,9 @@ impl Cluster {
             return Err(Refusal::Superseded);
         };
         let node = action.node.as_ref().map_or(String::new(), |node| node.name.clone());
+        if let Some(service) = instance(&action) {
+            self.ledger.doubt_order(service, key);
+        }
         // Only a failure of the agent lets the plan go on. Here the agent may not have been called.
         let mut outcome = Outcome::error(reason);
         if self.then(&action, &outcome, false) == Then::GoOn {

@@ -22,7 +22,7 @@ pub(crate) use self::candidates::Candidates;
 use self::overtaking::Overtaking;
 pub(super) use self::ready::INFINITY;
 use self::ready::Ready;
-use super::action::{is_on, is_probe, waits_for_probes};
+use super::action::{changes_role, is_on, is_probe, resource, waits_for_probes};
 use super::carried::Carried;
 use super::dependence::{self, Input};
 use super::policy::{Digest, Planned};
@@ -200,6 +200,10 @@ impl Transition {
         self.all_due().iter().copied()
     }
 
+    pub(in crate::cluster) fn is_due(&self, synapse: u32) -> bool {
+        self.all_due().contains(&synapse)
+    }
+
     fn all_due(&self) -> &BTreeSet<u32> {
         static NONE: BTreeSet<u32> = BTreeSet::new();
         match self.aborted {
@@ -256,6 +260,17 @@ impl Transition {
     /// the leader knows.
     pub fn is_over(&self) -> bool {
         self.due().next().is_none()
+    }
+
+    /// The services of the actions that a complete plan has never reached, because they wait for each other.
+    #[doc(hidden)]
+    pub fn stuck_services(&self) -> BTreeSet<String> {
+        let is_complete = self.aborted.is_none()
+            && self.is_over()
+            && self.withheld().is_empty()
+            && self.count(Progress::Failed) == 0;
+        let left = self.open_actions().filter(|(_, action)| is_complete && changes_role(action));
+        left.filter_map(|(_, action)| Some(resource(action)?.to_owned())).collect()
     }
 
     /// Records how a synapse ended, and releases those that waited for it. Returns whether this is

@@ -47,9 +47,15 @@ impl Cluster {
 
     /// Records that the action of a migration may have had its effect.
     pub(in crate::cluster) fn expect_arrival(&mut self, action: &GraphAction) {
+        if let Some(target) = meta(action, "migrate_target") {
+            self.expect_arrival_on(target, action);
+        }
+    }
+
+    /// Records that the resource of an action may have been sent to a node, with the action's parameters.
+    pub(in crate::cluster) fn expect_arrival_on(&mut self, target: &str, action: &GraphAction) {
         if Feature::RemembersArrivals.is_in(self.versions.level())
-            && let Some((target, name)) = meta(action, "migrate_target").zip(resource(action))
-            && let Some(sent) = sent_as(action)
+            && let Some((name, sent)) = resource(action).zip(sent_as(action))
         {
             self.additions.arrivals.insert((target.to_owned(), name.to_owned()), sent);
         }

@@ -16,8 +16,8 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
     assert!(matches!(restore("other", &good), Some(SnapshotError::OfAnother(_))));
     for (layout, expected) in [
         (
-            9,
-            "the snapshot has layout 9, and this version only knows layouts up to 8: upgrade this controller and start it again",
+            10,
+            "the snapshot has layout 10, and this version only knows layouts up to 9: upgrade this controller and start it again",
         ),
         (3, "the snapshot cannot be read: no release has written layout 3"),
     ] {
@@ -65,11 +65,17 @@ fn snapshots_in_all_layouts_of_releases_are_read() {
     let mut rig = Rig::ready(&policy);
     rig.plan();
     let good = rig.cluster().snapshot();
-    let (_, earlier, additions, of_level_6): Newest = codec::decode(&good[2..]).unwrap();
+    let (_, earlier, additions, of_level_6, ledger): Newest = codec::decode(&good[2..]).unwrap();
     let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
-    let lives = codec::encode(&of_level_6).len();
-    let cuts =
-        [(OLDEST, earlier + additions + lives), (5, additions + lives), (7, lives), (NEWEST, 0)];
+    let ledger = codec::encode(&ledger).len();
+    let lives = codec::encode(&of_level_6).len() + ledger;
+    let cuts = [
+        (OLDEST, earlier + additions + lives),
+        (5, additions + lives),
+        (7, lives),
+        (8, ledger),
+        (NEWEST, 0),
+    ];
     for (layout, later) in cuts {
         let mut older = good[..good.len() - later].to_vec();
         older[..2].copy_from_slice(&layout.to_le_bytes());

@@ -16,7 +16,7 @@ const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
 const IS_IGNORED: &str = "lockstep-stop-is-ignored";
 
 /// The failures after which the engine takes a service for stopped.
-const ABSENT: [ResultCode; 3] =
+pub(in crate::cluster) const ABSENT: [ResultCode; 3] =
     [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

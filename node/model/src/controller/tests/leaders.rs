@@ -97,7 +97,7 @@ fn a_deposed_leader_dispatches_nothing() {
 #[test]
 fn a_new_leader_awaits_what_an_aborted_transition_left_under_way() {
     let first = [step("a_start_0", "n1", &[]), step("b_start_0", "n2", &[])];
-    let again = [step("b_start_0", "n3", &[])];
+    let again = [step("b_stop_0", "n2", &[])];
     let mut sim = Sim::running(&[&first, &again, &again]);
     sim.end("n1", "1:1", 1);
     sim.kill_controller(0);

@@ -47,19 +47,19 @@ fn urgent_work_does_not_wait_for_a_pause() {
 
 #[test]
 fn plans_that_succeed_and_never_get_anywhere_are_slowed_down() {
-    let again = [step("db_start_0", "n1", &[])];
+    let again = [step("db_stop_0", "n1", &[])];
     let mut sim = Sim::running(&[again.as_slice(); 20]);
-    let mut starts = 0;
-    while sim.runs("start") {
-        starts += 1;
+    let mut stops = 0;
+    while sim.runs("stop") {
+        stops += 1;
         // The agent sets an attribute, which calls for the next plan.
-        let (node, name, value) = ("n1".into(), "score".into(), Some(format!("{starts}")));
+        let (node, name, value) = ("n1".into(), "score".into(), Some(format!("{stops}")));
         sim.propose(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient });
         sim.play_one();
     }
-    assert_eq!(starts, 10);
+    assert_eq!(stops, 10);
     sim.pass_time(1_000);
-    assert!(sim.runs("start"));
+    assert!(sim.runs("stop"));
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn a_node_that_is_away_too_long_is_lost_and_its_return_is_news() {
 fn what_a_lost_node_has_under_way_is_awaited_also_while_its_plan_is_in_force() {
     let first = [
         step("a_start_0", "n3", &[]),
-        step("a_start_0", "n1", &[]),
+        step("a_stop_0", "n1", &[]),
         lasting(step("a_notify_0", "n1", &[0, 1])),
     ];
     let stop = [step("a_stop_0", "n1", &[])];
@@ -49,7 +49,7 @@ fn what_an_abandoned_plan_left_under_way_on_a_node_that_comes_back_is_awaited() 
     for plans_missed in [1, 2] {
         for led_by in [0, 1] {
             let (first, elsewhere) =
-                ([step("a_start_0", "n3", &[])], [step("a_start_0", "n1", &[])]);
+                ([step("a_start_0", "n3", &[])], [step("a_stop_0", "n1", &[])]);
             let mut graphs: Vec<&[Step]> = vec![&first];
             graphs.resize(1 + plans_missed as usize, &[]);
             graphs.extend([elsewhere.as_slice(); 2]);

@@ -25,6 +25,10 @@ impl Cluster {
             if target != found && (probes.contains_key(target) || self.is_fenced_host(target)) {
                 self.settle_arrival(target, name);
             }
+            // The service has stayed, so it cannot have reached the target after that node's fencing.
+            if target != found && self.is_fenced_host(target) {
+                self.waive_claim(name, target);
+            }
         }
         if found != origin {
             self.adopt(name, (&probes[origin], origin), (&probes[found], found));

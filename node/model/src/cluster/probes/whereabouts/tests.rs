@@ -186,12 +186,14 @@ impl Hosts {
     fn report(&mut self, node: &str, guest: &str, key: OrderKey, repeated: bool, code: i32) {
         let sequence = self.sequences.entry(node.to_owned()).or_default();
         *sequence += 1;
+        let action = self.cluster.transition().and_then(|plan| plan.action_of(key));
+        let action = action.filter(|_| !repeated);
         let report = Report {
             sequence: *sequence,
             key,
             resource: guest.into(),
-            task: "monitor".into(),
-            interval_ms: 10_000,
+            task: action.map_or("monitor", |it| &it.task).into(),
+            interval_ms: action.map_or(10_000, interval_ms),
             repeated,
             outcome: Outcome::new(ResultCode(code), Status::Done, "no route"),
         };

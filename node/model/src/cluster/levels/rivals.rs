@@ -1,4 +1,5 @@
-//! Holds back a start or a promotion while the instances that may have its role already reach their limit.
+//! Below level 7: holds back a start or a promotion while the instances that may have its role already reach their limit.
+//! It reads the histories, because those levels have no [claims](crate::cluster::claims).
 //!
 //! The engine plans such an action in four cases:
 //!
@@ -9,20 +10,18 @@
 //! - It takes a primary for a replica, because a failed probe has replaced that mark.
 //! - The members of a cloned group run on different nodes, and one of them cannot be stopped.
 
-use std::collections::BTreeSet;
-
 use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
-use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::graph::GraphAction;
 
-use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
-use crate::cluster::status::{FailedStop, Presence};
+use crate::cluster::plans::action::{is_on, meta};
+use crate::cluster::status::Presence;
 use crate::cluster::{Cluster, base_name, status};
 
 /// What a failed probe on a member says about the role of its instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cluster) enum FailedProbes {
-    /// The instance is not promoted. Up to level 6, the replicated state assumes that.
+    /// The instance is not promoted. The replicated state assumes that.
     LowerRoles,
     /// Nothing.
     ProveNothing,
@@ -67,24 +66,6 @@ impl Cluster {
             || presence.failed_stop().is_some_and(|stop| stop.may_be_promoted)
     }
 
-    /// Before a failed stop is recorded: keeps on record what may be left of its instance.
-    pub(in crate::cluster) fn note_failed_stop(
-        &mut self,
-        node: &str,
-        resource: &str,
-        is_ignored: bool,
-    ) {
-        let history = status::history_or_trace(&self.cib, node, resource);
-        let Some(history) = history.filter(|_| self.has_lives()) else { return };
-        let before = self.presence_in(history);
-        let may_be_promoted = !is_ignored
-            && self.is_promotable(resource)
-            && (before.may_be_promoted()
-                || before == Presence::Unprobed
-                || before.has_failed_probe());
-        FailedStop { may_be_promoted, is_ignored }.record(&mut self.cib, history);
-    }
-
     /// The instances on a node that may already have the role that an action gives.
     fn rivals_on(
         &self,
@@ -114,33 +95,6 @@ impl Cluster {
             // For an instance that the engine sees, `requires` decides whether anything waits for its fencing.
             may_have_role && (is_unseen || !self.is_to_be_fenced(node))
         })
-    }
-
-    /// The probes that promotions wait for, if they are not due at once. A node needs no unfencing to look at what it
-    /// already runs.
-    pub(in crate::cluster) fn probes_for_promotions<'g>(
-        &self,
-        graph: &'g Graph,
-    ) -> Vec<&'g GraphAction> {
-        let actions = graph.synapses.iter().map(|synapse| &synapse.action);
-        let promoted: BTreeSet<&str> =
-            actions.filter(|it| it.to_task() == Task::Promote).filter_map(resource).collect();
-        let waiting = graph.synapses.iter().filter(|synapse| !synapse.inputs.is_empty());
-        waiting
-            .map(|synapse| &synapse.action)
-            .filter(|it| resource(it).is_some_and(|name| promoted.contains(name)) && is_probe(it))
-            .filter(|probe| {
-                probe.node.as_ref().is_some_and(|node| {
-                    self.can_answer(&node.name) && self.is_marked_on(&node.name, probe)
-                })
-            })
-            .collect()
-    }
-
-    fn is_marked_on(&self, node: &str, action: &GraphAction) -> bool {
-        let primitive = action.primitive.as_ref();
-        let history = primitive.and_then(|it| status::history_or_trace(&self.cib, node, &it.id));
-        history.is_some_and(|history| status::is_trace(&self.cib, history))
     }
 }
 

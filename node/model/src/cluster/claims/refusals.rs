@@ -1,0 +1,186 @@
+//! Deals with the claims that keep a due action from getting its own.
+//!
+//! Most of them end with a stop or a fencing of the same plan. Some do not count, because the configuration asks for
+//! that. The engine has to learn of the rest, so they are probed. If nothing helps, the action waits, and `status` names
+//! the node.
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::config::{Requires, Role, resolve};
+use lockstep_engine::time::Timestamp;
+
+use super::request_of;
+use crate::cluster::event::What;
+use crate::cluster::ledger::{Purpose, Request, Rival};
+use crate::cluster::plans::action::{agent, instance, interval_ms};
+use crate::cluster::plans::policy::guarded;
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::probes::migrations;
+use crate::cluster::status::Presence;
+use crate::cluster::{Cluster, base_name, status};
+use crate::orders::AgentName;
+
+/// What to do about a service on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Remedy {
+    /// The configuration lets the cluster go on without proof.
+    Waive,
+    Probe,
+    /// A migration may have reached the node after its fencing.
+    FenceAgain,
+    /// The waiting action is from an earlier plan, and may withhold the work that it waits for.
+    Replan,
+}
+
+/// A remedy for a service on a node, and the synapse that waits for it.
+type Step = (Remedy, String, String, u32);
+
+/// The services and nodes for which a plan still has an action.
+type Busy<'p> = BTreeSet<(&'p str, &'p str)>;
+
+impl Cluster {
+    /// Returns the reason for a new plan, if the refused actions need one.
+    pub(super) fn resolve_refusals(&mut self, news: &mut Vec<What>) -> Option<String> {
+        let mut steps = self.remedies();
+        if steps.iter().any(|(remedy, ..)| *remedy == Remedy::Waive) {
+            self.grant_after_waivers(&steps);
+            steps = self.remedies();
+        }
+        for (remedy, service, node, synapse) in &steps {
+            let action = self.transition.as_ref()?.action(*synapse).clone();
+            match (remedy, agent(&action)) {
+                (Remedy::Probe, Some(agent)) => self.mark_for_probe(node, service, &agent, news),
+                (Remedy::FenceAgain, _) => self.expect_arrival_on(node, &action),
+                _ => {}
+            }
+        }
+        steps.first().map(|(_, service, node, _)| format!("{service} may still run on {node}"))
+    }
+
+    /// The refused requests come first. A waived order that is still due would get its claim back otherwise.
+    fn grant_after_waivers(&mut self, steps: &BTreeSet<Step>) {
+        let waivers = steps.iter().filter(|(remedy, ..)| *remedy == Remedy::Waive);
+        for (_, service, node, _) in waivers.clone() {
+            self.waive_claim(service, node);
+        }
+        for request in waivers.filter_map(|(.., at)| request_of(self.transition.as_ref()?, *at)) {
+            self.ledger.claim(&request);
+        }
+        self.grant_due_requests();
+    }
+
+    fn remedies(&self) -> BTreeSet<Step> {
+        let refused = &self.derived.backlog.refused;
+        let Some(plan) = self.transition.as_ref().filter(|_| !refused.is_empty()) else {
+            return BTreeSet::new();
+        };
+        let busy = busy_places(plan, refused);
+        let mut steps = BTreeSet::new();
+        for (&at, request) in refused.iter().filter_map(|at| Some((at, request_of(plan, *at)?))) {
+            let is_carried = at as usize >= plan.planned_count();
+            for rival in self.ledger.rivals(&request) {
+                let found = self.remedy_for(rival, &request, &busy, is_carried);
+                steps.extend(found.map(|(it, node)| (it, rival.service.into(), node.into(), at)));
+            }
+        }
+        steps
+    }
+
+    /// The remedy for a rival, with the node for which it is: the rival's own, or one that may still send the service.
+    fn remedy_for<'l>(
+        &self,
+        rival: Rival<'l>,
+        request: &Request<'_>,
+        busy: &Busy<'_>,
+        is_carried: bool,
+    ) -> Option<(Remedy, &'l str)> {
+        let Rival { service, node, claim } = rival;
+        let mut parties = std::iter::once(node).chain(claim.senders());
+        if let Some(party) = parties.find(|it| !self.needs_proof(it, service, claim.is_arrival())) {
+            return Some((Remedy::Waive, party));
+        }
+        // Nothing is proved on the target of a migration before its source has ended.
+        let sender = claim.senders().next();
+        let place = sender.unwrap_or(node);
+        let is_in_hand = busy.contains(&(service, place)) || self.is_to_be_fenced(place);
+        let remedy = match (sender, self.presence_on(place, service)) {
+            _ if is_in_hand => None,
+            (None, _) if self.is_fenced_host(node) => {
+                self.sent_as(node, base_name(service)).is_none().then_some(Remedy::FenceAgain)
+            }
+            (None, presence) if is_overlooked(presence, request) => Some(Remedy::Probe),
+            (Some(_), None | Some(Presence::Stopped | Presence::Running(_))) => {
+                self.can_answer(place).then_some(Remedy::Probe)
+            }
+            _ => is_carried.then_some(Remedy::Replan),
+        };
+        remedy.map(|remedy| (remedy, place))
+    }
+
+    /// Whether a claim has to stay until something proves it wrong. These are all exceptions, except for failures with
+    /// `on-fail=ignore`.
+    fn needs_proof(&self, node: &str, service: &str, is_arrival: bool) -> bool {
+        if !self.may_run_services(node) {
+            return is_arrival && self.is_fenced_host(node);
+        }
+        let answers = self.can_answer(node);
+        // Without fencing, a node that is silent counts as empty.
+        let is_accounted_for = answers || self.accounts_for(node);
+        let is_given_up = || {
+            (!answers || self.is_to_be_fenced(node))
+                && !self.is_guest(node)
+                && self.presence_on(node, service) != Some(Presence::Unprobed)
+                && self.starts_before_fencing(service)
+        };
+        is_accounted_for && !is_given_up()
+    }
+
+    /// Whether the option `requires` of a service is below `fencing`.
+    fn starts_before_fencing(&self, service: &str) -> bool {
+        let resolved = guarded(|| resolve(&self.cib, Timestamp::utc(self.clock)).ok()).flatten();
+        resolved.is_some_and(|(_, roster)| {
+            let mut instances = roster.resources.iter();
+            instances
+                .find(|it| it.agent().is_some() && it.config_id == base_name(service))
+                .is_some_and(|it| it.meta.requires < Requires::Fencing)
+        })
+    }
+
+    pub(super) fn presence_on(&self, node: &str, service: &str) -> Option<Presence> {
+        status::history_or_trace(&self.cib, node, service).map(|it| self.presence_in(it))
+    }
+
+    /// Replaces the history of a service on a node by a mark, so that the next plan probes it.
+    pub(super) fn mark_for_probe(
+        &mut self,
+        node: &str,
+        service: &str,
+        agent: &AgentName,
+        news: &mut Vec<What>,
+    ) {
+        news.append(&mut migrations::forget_targets(&mut self.cib, node, service));
+        status::suspect(&mut self.cib, node, service, agent);
+        status::bump(&mut self.cib, "num_updates");
+    }
+}
+
+/// Whether a history hides from the engine that its instance may have the role that a request is about.
+fn is_overlooked(presence: Option<Presence>, request: &Request<'_>) -> bool {
+    match presence {
+        None | Some(Presence::Stopped) => true,
+        Some(Presence::Running(role)) => {
+            request.purpose == Purpose::Promote && role != Role::Promoted
+        }
+        Some(Presence::Unprobed) => false,
+        Some(failed) => failed.failed_stop().is_none() && !failed.may_be_active(),
+    }
+}
+
+/// A refused action ends no claim, and neither does a recurring monitor or a notification.
+fn busy_places<'p>(plan: &'p Transition, refused: &BTreeSet<u32>) -> Busy<'p> {
+    let open = plan.open_actions().filter(|(at, action)| {
+        let may_end = matches!(action.task.as_str(), "stop" | "demote" | "monitor" | "migrate_to");
+        !refused.contains(at) && (may_end && interval_ms(action) == 0 || plan.is_due(*at))
+    });
+    open.filter_map(|(_, it)| Some((instance(it)?, it.node.as_ref()?.name.as_str()))).collect()
+}

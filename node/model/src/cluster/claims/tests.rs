@@ -1,0 +1,114 @@
+//! What the ledger does with plans that would run a service twice.
+
+use crate::cluster::command::{Command, Lifetime};
+use crate::cluster::testing::{Step, next_plan, probe, step};
+use crate::controller::testing::Sim;
+use crate::controller::testing::loops::runs_on;
+
+fn start(node: &'static str) -> Step {
+    step("db_start_0", node, &[])
+}
+
+/// Makes the next plan, and lets all of its agents succeed.
+fn play_next(sim: &mut Sim) {
+    sim.propose(Command::SetAttribute {
+        node: "n1".into(),
+        name: "turn".into(),
+        value: Some(sim.planned().to_string()),
+        lifetime: Lifetime::Transient,
+    });
+    sim.play();
+}
+
+#[test]
+fn of_two_starts_in_one_plan_only_the_first_is_sent() {
+    let mut sim = Sim::running(&[&[start("n1"), start("n2")]]);
+    sim.play();
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    assert!(sim.reasons_to_wait().contains("n1 may still run db"));
+    sim.assert_equal_states();
+}
+
+#[test]
+fn a_start_that_does_not_wait_for_the_stop_follows_it_all_the_same() {
+    let mut sim = Sim::running(&[&[start("n1")], &[start("n2"), step("db_stop_0", "n1", &[])]]);
+    sim.play();
+    sim.propose(next_plan(sim.leading().cluster()));
+    assert_eq!(sim.running_orders(), ["2:2"]);
+    sim.play_but("");
+    assert_eq!((runs_on(&sim, "db"), sim.planned()), (vec!["n2".to_owned()], 2));
+}
+
+#[test]
+fn a_failed_probe_frees_no_claim_and_a_clean_one_does() {
+    let look = || probe("db_monitor_0", "n1", &[]);
+    for (code, started) in [(1, false), (7, true)] {
+        let mut sim = Sim::running(&[&[start("n1")], &[look()], &[start("n2")]]);
+        sim.play();
+        sim.services.clear();
+        sim.codes.insert("probe db", code);
+        while sim.planned() < 3 {
+            play_next(&mut sim);
+        }
+        assert_eq!(runs_on(&sim, "db").contains(&"n2".to_owned()), started, "code {code}");
+    }
+}
+
+/// `db` prefers this node.
+fn cib(home: &str, options: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+        <primitive id="power" class="stonith" type="fence_x"/>
+        <primitive id="db" class="ocf" provider="lockstep" type="Dummy">{options}</primitive>
+        </resources><constraints><rsc_location id="l" rsc="db" node="{home}" score="9"/></constraints>
+        </configuration></cib>"#
+    )
+}
+
+fn running_on_n3(options: &str) -> Sim {
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib("n3", options));
+    sim.run(8_000);
+    assert_eq!(runs_on(&sim, "db"), ["n3"]);
+    sim
+}
+
+#[test]
+fn a_machine_that_goes_back_to_a_snapshot_with_its_service_is_probed() {
+    let mut sim = running_on_n3("");
+    let records = sim.journal("n3").len();
+    sim.configure_as(&cib("n1", ""));
+    sim.run(8_000);
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+    sim.kill_executor(2);
+    sim.services.insert(("n3".into(), "db".into()));
+    sim.restore_journal(2, records);
+    sim.revive(2);
+    sim.run(3_000);
+    assert_eq!((runs_on(&sim, "db"), sim.fenced.len()), (vec!["n1".to_owned()], 0));
+}
+
+#[test]
+fn an_ignored_failure_of_a_stop_holds_no_start_back() {
+    let options =
+        r#"<operations><op id="o" name="stop" interval="0" on-fail="ignore"/></operations>"#;
+    let mut sim = running_on_n3(options);
+    sim.codes.insert("stop db", 1);
+    sim.configure_as(&cib("n1", options));
+    sim.run(8_000);
+    assert!(runs_on(&sim, "db").contains(&"n1".to_owned()));
+}
+
+#[test]
+fn a_service_that_requires_no_fencing_does_not_wait_for_one() {
+    for (requires, is_recovered) in [("quorum", true), ("fencing", false)] {
+        let mut sim = running_on_n3(&format!(
+            r#"<meta_attributes id="m"><nvpair id="r" name="requires" value="{requires}"/></meta_attributes>"#
+        ));
+        sim.codes.insert("fence power", 1);
+        sim.cut_power(&[2]);
+        sim.run(20_000);
+        let is_elsewhere = runs_on(&sim, "db").iter().any(|node| node != "n3");
+        assert_eq!(is_elsewhere, is_recovered, "requires={requires}");
+    }
+}
