@@ -47,6 +47,8 @@ pub(crate) struct Case {
     /// All primitives that run an agent, by id.
     pub(super) services: BTreeMap<String, Service>,
     pub(super) devices: BTreeSet<String>,
+    /// Whether a monitor watches each of them.
+    pub(super) are_devices_watched: bool,
     pub(super) tickets: BTreeSet<String>,
     pub(super) fences_storage: bool,
     /// Whether a failure or a second instance can block a resource until an operator cleans up.
@@ -84,6 +86,7 @@ impl Case {
             others,
             launchers: guests::launchers(&roster),
             services: services::of(&cib, &roster),
+            are_devices_watched: devices.clone().all(|it| services::is_watched(&cib, it)),
             devices: devices.map(|it| it.config_id.clone()).collect(),
             tickets: tickets(&cib),
             fences_storage,

@@ -35,7 +35,7 @@ pub(super) use lives::LifeChecks;
 pub(super) use log::LogChecks;
 pub(super) use orders::OrderChecks;
 pub(super) use progress::{ProgressChecks, RULE as PROGRESS_RULE};
-pub(super) use services::primitive_of;
+pub(super) use services::{NEVER_TWICE, primitive_of};
 pub(super) use status::{RULE as STATUS_RULE, StatusChecks};
 pub(super) use time::LatePlan;
 

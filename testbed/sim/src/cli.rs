@@ -73,6 +73,9 @@ pub struct Args {
     /// As --mixed, with half-broken machines in every seed that has fencing
     #[arg(long, conflicts_with_all = ["mixed", "worn", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
     grey: bool,
+    /// Add random starts, promotions and migrations to the plans: no service may run twice
+    #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
+    hostile: bool,
     /// Play each seed with the improvements that act by themselves, and without: they must do no harm
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "cib", "from", "select", "shrink", "script", "compare", "plant", "plants"])]
     with_and_without: bool,
@@ -197,6 +200,9 @@ impl Args {
         }
         if self.grey {
             return Mode::Grey;
+        }
+        if self.hostile {
+            return Mode::Hostile;
         }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         let flags = SimSettings {

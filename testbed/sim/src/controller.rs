@@ -153,7 +153,10 @@ impl World {
             patience_ms: 6_000,
         };
         let clock = SharedClock::default();
-        let policy = super::policy::of(self.bug, machine, &clock, self.plans.clone());
+        let policy = match self.hostile {
+            Some(engine) => Box::new(super::policy::Sharing::new(engine, self.plans.clone())),
+            None => super::policy::of(self.bug, machine, &clock, self.plans.clone()),
+        };
         let policy = self.with_switches(policy);
         let name = &self.machines[machine].name;
         let core = Controller::new(settings, self.with_decisions(machine, policy));

@@ -334,6 +334,31 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "cases/guests.rs",
         "is_guest",
     ),
+    (
+        "If a fence device of a given configuration has no monitor, an operator runs `check` after the devices break.",
+        Unknowable,
+        "aftermath/damage.rs",
+        "needs_check",
+    ),
+    (
+        "The containers and addresses of an unmanaged bundle may stay on a node that leaves.",
+        AskedFor,
+        "check/commands.rs",
+        "is_in_unmanaged_bundle",
+    ),
+    (
+        "A promise of `status` covers the service inside a bundle, and not its containers and addresses.",
+        Gap,
+        "aftermath.rs",
+        "is_replica",
+    ),
+    (
+        "Lasting damage only strikes once the attributes of agents are in the log.",
+        Gap,
+        "aftermath.rs",
+        "has_unanswered_attribute",
+    ),
+    ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (
         "Nothing has to name a half-broken machine without a controller, nor the cause on a fenced one or a learner.",

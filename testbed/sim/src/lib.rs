@@ -38,6 +38,7 @@ mod grey;
 mod half_open;
 mod harm;
 mod harmless;
+mod hostile;
 mod members;
 pub mod mode;
 mod moments;
@@ -137,6 +138,7 @@ impl Simulation {
             Mode::Previews => previews::world(self),
             Mode::Worn => damage::worn_world(self, setup, choices),
             Mode::Grey => grey::world(self, setup, choices),
+            Mode::Hostile => hostile::world(self, setup, choices),
             _ => World::new(self, setup, choices),
         };
         let finding =

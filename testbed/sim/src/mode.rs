@@ -22,6 +22,9 @@ pub enum Mode {
     /// As `Mixed`, and machines are half broken in every run.
     #[doc(hidden)]
     Grey,
+    /// A cluster whose engine plans random starts, promotions and migrations.
+    #[doc(hidden)]
+    Hostile,
 }
 
 /// The independent choices for a simulated cluster.
@@ -88,7 +91,7 @@ impl Mode {
             Self::Founding => None,
             Self::Previews => Some(Setup::default()),
             Self::Worn => Some(Setup::worn(seed)),
-            Self::Grey => Some(Setup::harmful(seed)),
+            Self::Grey | Self::Hostile => Some(Setup::harmful(seed)),
         }
     }
 
@@ -114,6 +117,7 @@ impl Mode {
             Self::Previews => return " --previews".to_owned(),
             Self::Worn => return " --worn".to_owned(),
             Self::Grey => return " --grey".to_owned(),
+            Self::Hostile => return " --hostile".to_owned(),
         };
         let size = match size {
             Size::Odd => "",

@@ -57,25 +57,29 @@ pub fn of(
         Some(Bug::ForgetPromotion) => Box::new(ForgetfulOfPromotion),
         Some(Bug::UnstablePlan) if machine == 0 => Box::new(Changed(in_another_order)),
         _ => Box::new(Sharing {
-            own: Replanner::default(),
-            plans,
-            inputs: Mutex::default(),
             rests_after_deletion: bug == Some(Bug::NoPlanAfterDeletion),
+            ..Sharing::new(Replanner::default(), plans)
         }),
     }
 }
 
 /// Takes a plan from another controller that has had exactly the same input.
-struct Sharing {
-    own: Replanner,
+pub(crate) struct Sharing<P> {
+    own: P,
     plans: Option<SharedPlans>,
     inputs: Mutex<Rewriter>,
     /// The planted bug: the plan after one with a deletion is empty.
     rests_after_deletion: bool,
 }
 
+impl<P> Sharing<P> {
+    pub(crate) fn new(own: P, plans: Option<SharedPlans>) -> Self {
+        Self { own, plans, inputs: Mutex::default(), rests_after_deletion: false }
+    }
+}
+
 #[deny(clippy::missing_trait_methods)]
-impl Policy for Sharing {
+impl<P: Policy> Policy for Sharing<P> {
     fn plan(
         &self,
         cib: &Document,

@@ -18,7 +18,7 @@ use super::ambushes::Ambushes;
 use super::broken_agents::BrokenAgents;
 use super::bugs::Bug;
 use super::cases::Case;
-use super::check::Checks;
+use super::check::{Checks, NEVER_TWICE};
 use super::cib::Configuration;
 use super::damage::Decay;
 use super::failed_syncs::FailedSyncs;
@@ -26,6 +26,7 @@ use super::grey::Greys;
 use super::half_open::HalfOpen;
 use super::harm::Conditions;
 use super::harmless::Harmless;
+use super::hostile::Hostile;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::Aim;
 use super::network::{Link, LinkId, Network};
@@ -112,7 +113,7 @@ pub(super) struct World {
     pub(super) random: Random,
     pub(super) choices: Choices,
     pub(super) now: u64,
-    until_us: Option<u64>,
+    pub(super) until_us: Option<u64>,
     queue: BinaryHeap<Reverse<Scheduled>>,
     scheduled: u64,
     pub(super) machines: Vec<Machine>,
@@ -124,6 +125,7 @@ pub(super) struct World {
     pub(super) harmless: Option<Harmless>,
     /// The troubles of a run with or without the improvements.
     pub(super) conditions: Option<Conditions>,
+    pub(super) hostile: Option<Hostile>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The time until which no fence device can be reached.
@@ -227,6 +229,7 @@ impl World {
             damage: Decay::default(),
             harmless,
             conditions: None,
+            hostile: None,
             next_number: 1,
             runs: BTreeMap::new(),
             no_fencing_until: 0,
@@ -306,6 +309,10 @@ impl World {
             }
         }
         self.summary.time_us = self.now;
+        if self.hostile.is_some() {
+            (self.summary.entries, self.summary.plans) =
+                (self.checks.log.last(), self.count_plans());
+        }
         Ok(())
     }
 
@@ -354,7 +361,9 @@ impl World {
 
     /// Notes that a rule is broken; the first one counts.
     pub(super) fn violate(&mut self, rule: &'static str, what: String) {
-        self.violation.get_or_insert((rule, what));
+        if self.hostile.is_none() || rule == NEVER_TWICE {
+            self.violation.get_or_insert((rule, what));
+        }
     }
 
     pub(super) fn after(&mut self, delay: u64, event: Event) {

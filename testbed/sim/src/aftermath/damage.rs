@@ -155,7 +155,9 @@ impl World {
     fn needs_check(&self) -> bool {
         match self.damage() {
             Some(Damage::Plug(_) | Damage::Programs(_)) => true,
-            Some(Damage::Devices) => self.configuration.case.is_some(),
+            Some(Damage::Devices) => {
+                self.configuration.case.as_ref().is_some_and(|case| !case.are_devices_watched)
+            }
             _ => false,
         }
     }

@@ -181,6 +181,11 @@ fn add_device(cib: &mut Document) {
         cib.set_attr(device, name, value);
     }
     meta::set(cib, device, "target-role", "Started");
+    let operations = cib.append(device, "operations");
+    let (id, monitor) = (format!("{DEVICE}-monitor"), cib.append(operations, "op"));
+    for (name, value) in [("id", &*id), ("name", "monitor"), ("interval", "2s")] {
+        cib.set_attr(monitor, name, value);
+    }
     // A cluster that is not symmetric allows it nowhere.
     let constraints = places::section_or_new(cib, &["configuration", "constraints"]);
     let names = places::nodes(cib).filter(|it| cib.attr(*it, "type") != Some("remote"));

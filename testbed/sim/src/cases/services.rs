@@ -61,7 +61,7 @@ fn may_run_twice(cib: &Document, instance: &Resource) -> bool {
     ["stop", "demote", "migrate_to"].iter().any(|task| ignores_failures(cib, instance, task))
 }
 
-fn is_watched(cib: &Document, instance: &Resource) -> bool {
+pub(super) fn is_watched(cib: &Document, instance: &Resource) -> bool {
     let recurring = || instance.operations.iter().filter(|op| op.name == "monitor");
     // The engine ignores monitors that share their interval.
     let is_frequent = |op: &&Operation| {

@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_daemon::host::agent::Operation;
+use lockstep_engine::config::{Variant, resolve};
 use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
-use lockstep_model::edit;
 
 use super::super::world::{MachineId, Part, World};
+use super::primitive_of;
 
 pub(crate) const RULE: &str = "10 (what is acknowledged has happened)";
 
@@ -156,15 +158,14 @@ fn is_unmanaged(cib: &Document, node: &str, service: &str) -> bool {
         || is_in_unmanaged_bundle(cib, service)
 }
 
-/// The containers and addresses of a bundle have no elements of their own. Their names begin with the bundle's.
+/// The containers and addresses of a bundle have no elements of their own.
 fn is_in_unmanaged_bundle(cib: &Document, service: &str) -> bool {
-    let resources = edit::section(cib, "resources").into_iter();
-    resources.flat_map(|all| cib.children_named(all, "bundle")).any(|bundle| {
-        let options = cib.children_named(bundle, "meta_attributes").flat_map(|it| cib.children(it));
-        let mut options = options.filter_map(|pair| edit::nvpairs::name_and_value(cib, pair));
-        let rest = cib.id(bundle).and_then(|id| service.strip_prefix(id)).unwrap_or_default();
-        ["-docker-", "-podman-", "-ip-"].iter().any(|part| rest.starts_with(part))
-            && options.any(|option| option == ("is-managed", "false"))
+    let Ok((_, roster)) = resolve(cib, Timestamp::utc(0)) else { return false };
+    let mut bundles = roster.resources.iter().filter(|it| matches!(it.variant, Variant::Bundle(_)));
+    bundles.any(|bundle| {
+        let mut parts = bundle.children.iter().map(|part| &roster.resources[*part]);
+        bundle.meta_text.get("is-managed").is_some_and(|it| &**it == "false")
+            && parts.any(|part| part.config_id == primitive_of(service))
     })
 }
 

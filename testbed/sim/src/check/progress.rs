@@ -95,9 +95,6 @@ impl World {
         let missing = Vec::from_iter(self.missing_services(&status));
         let mut down = status.placement.resources.iter().filter(|it| missing.contains(&it.id));
         if let Some(service) = down.find(|it| !is_reported(&status, it)) {
-            for problem in &status.problems {
-                note!(self, "status: {:?}: {}", problem.severity, problem.text);
-            }
             self.violate(RULE, format!("{} stays down, and no error says why", service.id));
         }
     }
@@ -110,9 +107,12 @@ impl World {
         (is_over && core.cluster().wanted().is_none()).then_some(leader)
     }
 
-    /// Writes to the trace what the leader's plan is waiting for.
+    /// Writes to the trace what the leader's status says, and what its plan is waiting for.
     pub(crate) fn note_open_actions(&mut self) {
         let Some(leader) = self.leader() else { return };
+        for problem in self.quick_status(leader).into_iter().flat_map(|(_, it)| it.problems) {
+            note!(self, "status: {:?}: {}", problem.severity, problem.text);
+        }
         let now = self.moment(leader);
         let Some(core) = self.machines[leader].controller.as_ref().map(|own| &own.core) else {
             return;
@@ -164,7 +164,7 @@ impl World {
         checks.unreported.is_empty() && since_s(checks.step.0) > NOTICE_S && is_calm
     }
 
-    pub(super) fn count_plans(&mut self) -> u64 {
+    pub(crate) fn count_plans(&mut self) -> u64 {
         let controllers = self.machines.iter().filter_map(|machine| machine.controller.as_ref());
         let planned = controllers.map(|own| own.core.cluster().planned()).max().unwrap_or(0);
         let plans = &mut self.checks.progress.plans;
@@ -242,9 +242,6 @@ impl World {
 
     fn check_limit(&mut self, status: &Assessment, since_us: u64, limit_s: u64, what: &str) {
         if self.now - since_us > limit_s * SECOND_US {
-            for problem in &status.problems {
-                note!(self, "status: {:?}: {}", problem.severity, problem.text);
-            }
             let said = &status.headline.text;
             self.violate(RULE, format!("{what} for more than {limit_s} s, and no error says so; the status says: {said}"));
         }

@@ -5,6 +5,8 @@ use lockstep_daemon::host::agent::Operation;
 use super::super::cib::Limit;
 use super::super::world::{MachineId, Phase, ServiceRole, World};
 
+pub(crate) const NEVER_TWICE: &str = "1 (never active twice)";
+
 /// The primitive that an instance belongs to.
 pub(crate) fn primitive_of(resource: &str) -> &str {
     resource.split_once(':').map_or(resource, |(id, _)| id)
@@ -46,7 +48,7 @@ impl World {
                 limit.active,
                 limit.promoted
             );
-            self.violate("1 (never active twice)", what);
+            self.violate(NEVER_TWICE, what);
         }
     }
 

@@ -149,10 +149,6 @@ impl World {
     }
 
     fn not_settled(&mut self) {
-        let status = self.leader().and_then(|leader| self.quick_status(leader));
-        for problem in status.into_iter().flat_map(|(_, status)| status.problems) {
-            note!(self, "status: {:?}: {}", problem.severity, problem.text);
-        }
         let why = self.unsettled().unwrap_or_default();
         self.violate("6 (it converges)", format!("still not settled: {why}"));
     }

@@ -87,7 +87,8 @@ impl FromStr for Script {
 }
 
 fn read_mode(options: &str) -> Option<Mode> {
-    let modes = [Mode::Cluster(Setup::default()), Mode::Mixed, Mode::Worn, Mode::Grey];
+    let modes =
+        [Mode::Cluster(Setup::default()), Mode::Mixed, Mode::Worn, Mode::Grey, Mode::Hostile];
     modes.into_iter().find(|mode| mode.options().trim() == options)
 }
 
