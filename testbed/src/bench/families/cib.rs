@@ -85,6 +85,16 @@ impl Cib {
         cib
     }
 
+    /// A cluster with a node for every ten resources, of which one is lost, and its number of nodes.
+    /// Nothing is probed: else the history would grow with the square of the size.
+    pub(super) fn growing_with(resources: usize) -> (Self, usize) {
+        let nodes = (resources / 10).max(4);
+        let mut cib = Cib::new(nodes, &[1]);
+        cib.option("enable-startup-probes", "false");
+        cib.probed_where_active();
+        (cib, nodes)
+    }
+
     /// Sets a cluster option.
     pub(super) fn option(&mut self, name: &str, value: &str) {
         self.options += &nvpair("options", (name, value));
@@ -175,6 +185,13 @@ impl Cib {
         ));
     }
 
+    /// Adds the clone `ID-clone` of a primitive that runs on every node.
+    pub(super) fn clone_everywhere(&mut self, id: &str, agent: Agent) {
+        let runs: Vec<_> = (0..self.nodes.len()).map(|node| (node, Role::Started)).collect();
+        let primitive = self.primitive(id, agent, &runs);
+        self.clone_of(&format!("{id}-clone"), &[], &primitive);
+    }
+
     /// Gives a node a transient attribute.
     pub(super) fn attribute(&mut self, node: usize, name: &str, value: &str) {
         let node = &mut self.nodes[node];
@@ -197,6 +214,16 @@ impl Cib {
         self.constraints.push_str(&format!(
             "<rsc_location id=\"at-{resource}-{node}\" rsc=\"{resource}\" node=\"{node}\" \
              score=\"{score}\"{more}/>\n"
+        ));
+    }
+
+    /// Adds a location whose score on each node is the value of an attribute.
+    pub(super) fn follow_attribute(&mut self, resource: &str, name: &str) {
+        let id = format!("{resource}-follows-{name}");
+        self.constraints.push_str(&format!(
+            "<rsc_location id=\"{id}\" rsc=\"{resource}\"><rule id=\"{id}-rule\" \
+             score-attribute=\"{name}\"><expression id=\"{id}-defined\" attribute=\"{name}\" \
+             operation=\"defined\"/></rule></rsc_location>\n"
         ));
     }
 

@@ -8,12 +8,16 @@ mod bundles;
 mod cib;
 mod clones;
 mod cloud;
+mod gateway;
 mod group;
+mod guests;
 mod mixture;
 mod promotables;
 mod remotes;
+mod replicated;
 mod stack;
 mod star;
+mod storage;
 
 pub use cloud::Moment;
 
@@ -89,6 +93,30 @@ pub const ALL: &[Family] = &[
         about: "virtual machines on 50 hosts with capacities, one lost",
         size: 500,
         make: |size| cloud::make(50, size, Moment::HostLost),
+    },
+    Family {
+        name: "guests",
+        about: "virtual machines that prefer a clone, ten on each host, one host lost",
+        size: 1000,
+        make: guests::make,
+    },
+    Family {
+        name: "storage",
+        about: "primitives that are with and after a clone, ten on each node, one node lost",
+        size: 1000,
+        make: storage::make,
+    },
+    Family {
+        name: "gateway",
+        about: "primitives that follow one attribute, ten on each node, one node lost",
+        size: 1000,
+        make: gateway::make,
+    },
+    Family {
+        name: "replicated",
+        about: "groups with and after a promoted instance each, on 8 nodes, one lost",
+        size: 200,
+        make: |size| replicated::make(8, size),
     },
 ];
 
