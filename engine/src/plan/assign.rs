@@ -40,6 +40,7 @@ mod ranking;
 mod report;
 mod resource;
 mod resource_order;
+mod shared_change;
 mod shutdown_lock;
 mod stays;
 mod stickiness;
@@ -125,9 +126,9 @@ fn begin(assigner: &mut Assigner<'_>) {
     }
 }
 
-fn run(mut assigner: Assigner<'_>) -> Placement {
+fn assign_all(assigner: &mut Assigner<'_>) {
     let world = assigner.world;
-    begin(&mut assigner);
+    begin(assigner);
     if assigner.fit.is_some() {
         assigner.pack();
     }
@@ -142,6 +143,11 @@ fn run(mut assigner: Assigner<'_>) -> Placement {
     }
     assigner.account_for_other_omitted();
     assigner.show_capacities("Remaining");
+}
+
+fn run(mut assigner: Assigner<'_>) -> Placement {
+    let world = assigner.world;
+    assign_all(&mut assigner);
     let placement = assigner.finish();
     debug_assert_eq!(placement.resource.len(), world.state.resources.len());
     debug_assert_eq!(placement.node.len(), world.state.nodes.len());

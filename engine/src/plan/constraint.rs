@@ -70,6 +70,7 @@ pub fn unpack(document: &Document, config: &Config, state: &State, now: Timestam
         state,
         lookup: Lookup::new(config, state),
         evaluation: Evaluation::new(document, now),
+        recent_rules: Vec::new(),
         constraints: Constraints::default(),
     };
     health::apply(&mut reader);
@@ -116,6 +117,7 @@ struct Reader<'a> {
     state: &'a State,
     lookup: Lookup<'a>,
     evaluation: Evaluation<'a>,
+    recent_rules: Vec<location::EvaluatedRule>,
     constraints: Constraints,
 }
 

@@ -157,6 +157,21 @@ impl Ledger {
         table.set_scores(&scores);
     }
 
+    /// Changes a copy of a score, and records the difference. The caller changes the table itself.
+    pub(crate) fn record(
+        &mut self,
+        (resource, node): (ResourceId, NodeId),
+        score: &mut Score,
+        new: Score,
+        cause: Cause,
+    ) {
+        if self.records && *score != new {
+            let change = Change::between(*score, new);
+            self.entries.push(LedgerEntry { resource, node, change, cause });
+        }
+        *score = new;
+    }
+
     /// Replaces a score table, and records the differences.
     pub fn replace(
         &mut self,
@@ -165,19 +180,15 @@ impl Ledger {
         new: ScoreTable,
         cause: Cause,
     ) {
-        let written = self.records.then(|| new.iter()).into_iter().flatten();
-        for (node, entry) in written {
-            match table.score(node) {
-                Some(score) if score == entry.score => {}
-                Some(score) => {
-                    let change = Change::between(score, entry.score);
-                    self.entries.push(LedgerEntry { resource, node, change, cause });
-                }
-                None => {
-                    let change = Change::Set(entry.score);
-                    self.entries.push(LedgerEntry { resource, node, change, cause });
-                }
-            }
+        let written = self.records.then(|| overlaps(table.slots(), new.runs()));
+        for (range, (old, entry)) in written.into_iter().flatten() {
+            let change = match old {
+                Some(old) if old.score == entry.score => continue,
+                Some(old) => Change::between(old.score, entry.score),
+                None => Change::Set(entry.score),
+            };
+            let entries = range.nodes().map(|node| LedgerEntry { resource, node, change, cause });
+            self.entries.extend(entries);
         }
         if *table != new {
             self.changed.push(resource);

@@ -28,6 +28,17 @@ impl Rule {
             _ => false,
         })
     }
+
+    /// Whether the rule only compares node attributes with fixed values.
+    pub(crate) fn depends_only_on_node(&self) -> bool {
+        self.conditions.iter().all(|condition| match condition {
+            Condition::Rule(rule) => rule.depends_only_on_node(),
+            Condition::Attribute(test) => {
+                matches!(test.reference, None | Some(Reference::Literal(_)))
+            }
+            _ => false,
+        })
+    }
 }
 
 impl Condition {

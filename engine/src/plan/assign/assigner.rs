@@ -5,7 +5,9 @@
 
 use std::sync::Arc;
 
-use super::colocation::{AttributeClasses, ColocationLists, SumCache, max_merge_steps};
+use super::colocation::{
+    AttributeClasses, ColocationLists, DependentsCache, FollowerCache, SumCache, max_merge_steps,
+};
 use super::fit::Fit;
 use super::full_nodes::FullNodeCache;
 use super::instance_index::InstanceIndex;
@@ -46,6 +48,10 @@ pub(super) struct Assigner<'a> {
     /// Resources whose scores are being merged, to detect cycles.
     pub(super) merging: IdSet<ResourceId>,
     pub(super) sum_cache: SumCache,
+    /// Whether equal changes of many scores are made at once. Only tests turn this off, to compare.
+    pub(super) short_cuts: bool,
+    pub(super) dependents: Option<DependentsCache>,
+    pub(super) followers: FollowerCache,
     /// Number of colocations that may still be followed while scores are merged.
     pub(super) merge_steps_left: u64,
     /// Number of resources that are being assigned and cannot be entered again. Bundles and the
@@ -141,6 +147,9 @@ impl<'a> Assigner<'a> {
             colocations: Vec::new(),
             merging: IdSet::new(),
             sum_cache: SumCache::default(),
+            short_cuts: true,
+            dependents: None,
+            followers: FollowerCache::default(),
             merge_steps_left: max_merge_steps(world.state.resources.len()),
             guarded: 0,
             assigned: Vec::new(),
@@ -176,6 +185,7 @@ impl<'a> Assigner<'a> {
 
     pub(super) fn set_condition(&mut self, node: NodeId, condition: PlacedNode) {
         self.nodes.set_condition(node, condition);
+        self.dependents = None;
         self.refresh_node(node);
     }
 

@@ -36,8 +36,13 @@ impl Assigner<'_> {
         for index in self.colocations_of(clone, Side::ThisWith) {
             self.assign(self.lists.link(index).primary, prefer, attempt);
         }
-        for index in self.colocations_of(clone, Side::WithThis) {
-            self.add_dependent_scores(clone, index);
+        self.cache_dependents(clone);
+        if let Some(preferences) = self.shared_preferences(clone, None, None) {
+            self.add_preferences(clone, &preferences);
+        } else {
+            for index in self.colocations_of(clone, Side::WithThis) {
+                self.add_dependent_scores(clone, index);
+            }
         }
         self.show_scores(Source::Clone, clone);
 
@@ -45,6 +50,7 @@ impl Assigner<'_> {
         self.sort_instances(Arc::make_mut(&mut instances));
         self.resources[clone].children = Arc::clone(&instances);
         self.assign_instances(clone, &instances, settings.max, settings.node_max);
+        self.dependents = None;
         if promotable {
             self.choose_roles(clone);
         }

@@ -8,12 +8,22 @@
 /// the table. Returns positions in `hashes`.
 pub(super) fn iteration_order(hashes: &[u32], copies: u32) -> Vec<usize> {
     let mut order = fill(hashes, 0..hashes.len());
-    for _ in 0..copies {
+    // The orders soon repeat. Brent's method finds the period, and whole periods are skipped.
+    let (mut marked, mut since_mark, mut next_mark) = (order.clone(), 0, 1);
+    let mut left = copies;
+    while left > 0 {
         let next = fill(hashes, order.iter().copied());
         if next == order {
             break;
         }
         order = next;
+        left -= 1;
+        since_mark += 1;
+        if order == marked {
+            left %= since_mark;
+        } else if since_mark == next_mark {
+            (marked, since_mark, next_mark) = (order.clone(), 0, next_mark.saturating_mul(2));
+        }
     }
     order
 }
@@ -143,6 +153,19 @@ mod tests {
     fn the_first_of_equal_nodes_is_the_same_as_in_pacemaker() {
         assert_eq!(order_of(&["2", "3", "1"], 0)[0], "1");
         assert_eq!(order_of(&["2", "3", "9"], 0)[0], "3");
+    }
+
+    #[test]
+    fn skipped_periods_do_not_change_the_order() {
+        for count in [3, 12, 40, 200] {
+            let ids = (0..count).map(|id| (1 + id * 31).to_string());
+            let hashes: Vec<u32> = ids.map(|id| string_hash(&id)).collect();
+            let mut order = iteration_order(&hashes, 0);
+            for copies in 1..60 {
+                order = fill(&hashes, order.into_iter());
+                assert_eq!(iteration_order(&hashes, copies), order, "{count} ids, {copies} copies");
+            }
+        }
     }
 
     #[test]

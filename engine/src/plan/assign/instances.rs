@@ -250,10 +250,20 @@ impl Assigner<'_> {
             self.add_colocated_scores(&mut merged, primary, instance, index, options);
         }
         let options = MergeOptions { nonnegative: true, ..options };
-        for index in self.colocations_of(instance, Side::WithThis) {
-            let link = self.lists.link(index);
-            if self.has_influence(link, instance) {
-                self.add_colocated_scores(&mut merged, link.dependent, instance, index, options);
+        if let Some(preferences) = self.shared_preferences(instance, Some(instance), None) {
+            self.merge_preferences(&mut merged, instance, &preferences, options);
+        } else {
+            for index in self.colocations_of(instance, Side::WithThis) {
+                let link = self.lists.link(index);
+                if self.has_influence(link, instance) {
+                    self.add_colocated_scores(
+                        &mut merged,
+                        link.dependent,
+                        instance,
+                        index,
+                        options,
+                    );
+                }
             }
         }
         merged.into_table().score(node).unwrap_or_default()

@@ -140,9 +140,30 @@ impl NodeOrder<'_> {
             debug_assert_eq!(Some(best), self.best_of(candidates, |_| true));
             return Some(best);
         }
+        let Some(best) = self.best_by_score_alone(candidates.table) else {
+            return self.best_in_cyclic_order(candidates);
+        };
+        debug_assert_eq!(Some(best), self.best_in_cyclic_order(candidates));
+        Some(best)
+    }
+
+    fn best_in_cyclic_order(&self, candidates: Candidates<'_>) -> Option<Assigned> {
         let nodes = self.hash_ordered(candidates).into_iter().rev();
         let keys: Vec<NodeKey> = nodes.map(|candidate| self.key(candidate)).collect();
         first_of_sorted(&keys, &mut |a, b| self.compare(a, b)).map(|key| key.candidate)
+    }
+
+    /// The available node with a higher score than all others. It wins each comparison, so it is the
+    /// best one in a cyclic order, too.
+    fn best_by_score_alone(&self, table: &ScoreTable) -> Option<Assigned> {
+        let (mut highest, mut alone) = (Score::MINUS_INFINITY, None);
+        for (range, (entry, available)) in overlaps(table.runs(), self.nodes.availability()) {
+            if available && entry.score >= highest {
+                alone = range.nodes().next().filter(|_| entry.score > highest && range.len() == 1);
+                highest = entry.score;
+            }
+        }
+        alone.map(|node| Assigned { node, score: highest })
     }
 
     /// Finds the best node without comparing all. It is the first ranked node with the highest

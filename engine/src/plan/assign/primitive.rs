@@ -49,16 +49,24 @@ impl Assigner<'_> {
     /// Applies all colocations. Mandatory ones come first, so that as many as possible are
     /// satisfied.
     fn apply_colocations(&mut self, resource: ResourceId) {
-        let [this_with, with_this] = [Side::ThisWith, Side::WithThis].map(|side| {
+        let shared = [true, false]
+            .map(|mandatory| (mandatory, self.shared_preferences(resource, None, Some(mandatory))));
+        let left_to_apply = |side| {
             let mut indexes = self.colocations_of(resource, side);
             indexes.retain(|&index| self.is_left_to_apply(resource, side, index));
             indexes
-        });
-        for mandatory in [true, false] {
+        };
+        let this_with = left_to_apply(Side::ThisWith);
+        let with_this =
+            if shared[0].1.is_some() { Vec::new() } else { left_to_apply(Side::WithThis) };
+        for (mandatory, preferences) in shared {
             for &index in &this_with {
                 if self.is_mandatory(index) == mandatory {
                     self.apply_this_with(resource, index);
                 }
+            }
+            if let Some(preferences) = preferences {
+                self.add_preferences(resource, &preferences);
             }
             for &index in &with_this {
                 if self.is_mandatory(index) == mandatory {

@@ -14,6 +14,7 @@ impl Assigner<'_> {
         prefer: Option<NodeId>,
         attempt: Attempt,
     ) -> Option<NodeId> {
+        self.forget_dependents_of_others(resource);
         match &self.configured(resource).variant {
             Variant::Primitive(_) => {
                 self.guarded += 1;

@@ -1,6 +1,9 @@
 //! Tests the assignment pass with the small clusters in `testdata/assign`. Each has the scores that
 //! Pacemaker shows for it.
 
+mod followed_clones;
+mod short_cuts;
+
 use std::path::PathBuf;
 
 use super::instance_index::InstanceIndex;

@@ -3,6 +3,7 @@
 //! With a placement strategy other than the default, a resource can run only on nodes with enough
 //! capacity. If possible, there must be enough for all resources that have to run with it.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use super::assigner::Assigner;
@@ -10,7 +11,7 @@ use super::colocation::{Affects, Side};
 use super::types::Placement;
 use crate::base::id::{Id, IdSet, NodeId, ResourceId, Table};
 use crate::base::stack;
-use crate::plan::config::{PlacementStrategy, Variant};
+use crate::plan::config::{PlacementStrategy, Role, Variant};
 use crate::plan::score::Cause;
 use crate::plan::world::World;
 
@@ -216,11 +217,7 @@ impl Assigner<'_> {
         if self.strategy() == PlacementStrategy::Default {
             return None;
         }
-        let colocated = self.colocated_set(resource);
-        let mut needed = Amounts::default();
-        for &other in &colocated.list {
-            self.add_needs(other, &colocated, &mut needed);
-        }
+        let needed = self.cached_needs(resource).unwrap_or_else(|| self.colocated_needs(resource));
         let table = &self.resources[resource].table;
         if self.capacity.have_all_room(&needed) && self.any_usable(table) {
             return None;
@@ -238,6 +235,38 @@ impl Assigner<'_> {
         let most_room = if fits_alone { self.most_room(resource) } else { None };
         self.ban_small(resource, &alone, None);
         most_room
+    }
+
+    /// The utilization of a resource, and of all unassigned ones that must run with it.
+    fn colocated_needs(&self, resource: ResourceId) -> Amounts {
+        let colocated = self.colocated_set(resource);
+        let mut needed = Amounts::default();
+        for &other in &colocated.list {
+            self.add_needs(other, &colocated, &mut needed);
+        }
+        needed
+    }
+
+    /// Like [`Assigner::colocated_needs`], for an instance of a clone with dependents. The result is
+    /// the same for equal instances, unless a colocation names an instance.
+    fn cached_needs(&mut self, instance: ResourceId) -> Option<Amounts> {
+        let clone = self.shares_dependents(instance)?;
+        let scratch = &self.resources[instance];
+        let key = (scratch.next_role, scratch.unassigned, self.capacity.needed[instance].clone());
+        let cached = self.dependents.as_ref()?.needs.as_ref();
+        if let Some(cached) = cached.filter(|cached| cached.key == key) {
+            return Some(cached.needed.clone());
+        }
+        let is_plain = |&other: &ResourceId| {
+            let is_unnamed = |side| self.lists.own(side, other).is_empty();
+            !self.is_group(other) && is_unnamed(Side::ThisWith) && is_unnamed(Side::WithThis)
+        };
+        if !self.resources[clone].children.iter().all(is_plain) {
+            return None;
+        }
+        let needed = self.colocated_needs(instance);
+        self.dependents.as_mut()?.needs = Some(CachedNeeds { key, needed: needed.clone() });
+        Some(needed)
     }
 
     /// Whether any usable node has enough capacity.
@@ -306,8 +335,13 @@ impl Assigner<'_> {
         }
         found.add(resource);
         for side in [Side::ThisWith, Side::WithThis] {
-            let lists = &self.lists;
-            for &index in lists.effective(self.world, &self.resources, side, resource).iter() {
+            let is_top_clone = self.is_clone(resource) && configured.parent.is_none();
+            let indexes = if side == Side::WithThis && is_top_clone {
+                Cow::Borrowed(self.lists.clones_with(resource))
+            } else {
+                self.lists.effective(self.world, &self.resources, side, resource)
+            };
+            for &index in indexes.iter() {
                 let link = self.lists.link(index);
                 let (other, affects) = match side {
                     Side::ThisWith => {
@@ -396,6 +430,13 @@ impl Placement {
     pub fn scarce(&self, shortage: Shortage) -> &str {
         self.capacity.name(shortage.attribute)
     }
+}
+
+/// The utilization of a clone instance with everything that must run with it.
+pub(super) struct CachedNeeds {
+    /// The instance's next role, whether it is unassigned, and its own utilization.
+    key: (Role, bool, Amounts),
+    needed: Amounts,
 }
 
 /// Resources that must run on the same node.

@@ -209,7 +209,7 @@ impl Reader<'_> {
         let Some(source) = self.score_source(rule_element) else {
             return;
         };
-        let nodes = self.matching_nodes(&target, &rule, &source);
+        let nodes = self.cached_matching_nodes(&target, rule, source);
         self.add_location(rule_id, &target, role, nodes);
     }
 
@@ -236,6 +236,38 @@ impl Reader<'_> {
             self.error_at(rule, names::SCORE, message);
         }
         score.map(ScoreSource::Fixed)
+    }
+
+    /// Like [`Reader::matching_nodes`]. If many resources follow the same node attribute, their
+    /// equal rules are evaluated once.
+    fn cached_matching_nodes(
+        &mut self,
+        target: &Target<'_>,
+        rule: Rule,
+        source: ScoreSource,
+    ) -> Vec<(NodeId, Score)> {
+        let resource = &self.state.resources[target.resource];
+        let is_the_same_for_all = target.groups.is_none()
+            && rule.depends_only_on_node()
+            && !resource.targets_host()
+            && !resource.parameters.depends_on_node();
+        if !is_the_same_for_all {
+            return self.matching_nodes(target, &rule, &source);
+        }
+        let mut recent = self.recent_rules.iter();
+        if let Some(known) = recent.find(|known| known.rule == rule && known.source == source) {
+            // Rules in parameters can cause messages, and a recheck.
+            let _ = resource.parameters_on(&mut self.evaluation, None);
+            return known.nodes.clone();
+        }
+        let messages = self.evaluation.messages.len();
+        let nodes = self.matching_nodes(target, &rule, &source);
+        // Messages have to be repeated for each resource.
+        if self.evaluation.messages.len() == messages && !nodes.is_empty() {
+            self.recent_rules.truncate(MAX_RECENT_RULES - 1);
+            self.recent_rules.insert(0, EvaluatedRule { rule, source, nodes: nodes.clone() });
+        }
+        nodes
     }
 
     /// The nodes for which a rule matches, with the score for each.
@@ -313,7 +345,18 @@ impl Reader<'_> {
     }
 }
 
+/// A rule with its result, which is the same for all resources.
+pub(super) struct EvaluatedRule {
+    rule: Rule,
+    source: ScoreSource,
+    nodes: Vec<(NodeId, Score)>,
+}
+
+/// Number of evaluated rules that are kept. Clusters have few different rules.
+const MAX_RECENT_RULES: usize = 8;
+
 /// Where a rule's score comes from.
+#[derive(PartialEq)]
 enum ScoreSource {
     Fixed(Score),
     /// A node attribute. `%0` to `%9` in its name stand for parts of the resource's name.

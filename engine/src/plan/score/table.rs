@@ -146,6 +146,25 @@ impl ScoreTable {
         }));
     }
 
+    /// A table in which each score is changed with the value for its node.
+    pub(crate) fn mapped<T: Copy + Default + PartialEq>(
+        &self,
+        values: &Runs<T>,
+        change: impl Fn(T, Score) -> Score,
+    ) -> ScoreTable {
+        ScoreTable::from_slots(overlaps(self.runs(), values.iter()).map(
+            |(range, (entry, &value))| {
+                (range, Some(NodeEntry { score: change(value, entry.score), ..*entry }))
+            },
+        ))
+    }
+
+    /// A table with only the entries of these ascending nodes.
+    pub(crate) fn only(&self, nodes: &[NodeId]) -> ScoreTable {
+        let slots = nodes.iter().map(|&node| (NodeRange::single(node), self.get(node).copied()));
+        ScoreTable::from_slots(slots)
+    }
+
     fn from_slots(slots: impl Iterator<Item = (NodeRange, Option<NodeEntry>)>) -> ScoreTable {
         let entries = Entries { runs: slots.collect(), summary: OnceLock::new() };
         ScoreTable { shared: Arc::new(entries), own: Vec::new() }

@@ -72,6 +72,9 @@ impl Assigner<'_> {
                 None => self.without_instance(dependent, link),
             };
         }
+        if self.follow_instances(dependent, primary, index) {
+            return 0;
+        }
         if link.score.is_infinite() {
             let instances = &self.resources[primary].children;
             let nodes = instances

@@ -7,6 +7,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
 use crate::base::id::{ResourceId, Table};
 use crate::base::value::Score;
@@ -39,6 +40,8 @@ pub(crate) struct ColocationLists {
     links: Vec<Link>,
     this_with: Table<ResourceId, Vec<u32>>,
     with_this: Table<ResourceId, Vec<u32>>,
+    /// The part of `with_this` in which both resources are clones.
+    clones_with_clone: BTreeMap<ResourceId, Vec<u32>>,
 }
 
 /// The side of a colocation that a resource is on.
@@ -63,6 +66,7 @@ impl ColocationLists {
             links: Vec::new(),
             this_with: Table::filled(Vec::new(), resources),
             with_this: Table::filled(Vec::new(), resources),
+            clones_with_clone: BTreeMap::new(),
         }
     }
 
@@ -99,6 +103,18 @@ impl ColocationLists {
                 Side::WithThis => self.with_this[resource].insert(position, index),
             }
         }
+        let is_clone = |id| matches!(world.state.resources[id].variant, Variant::Clone(_));
+        if is_clone(colocation.dependent) && is_clone(colocation.primary) {
+            let position = self.clones_with(colocation.primary).partition_point(|&known| {
+                self.compare(world, facts, Side::WithThis, index, known).is_gt()
+            });
+            self.clones_with_clone.entry(colocation.primary).or_default().insert(position, index);
+        }
+    }
+
+    /// The own colocations of a clone in which another clone is the dependent, in order.
+    pub(in crate::plan::assign) fn clones_with(&self, clone: ResourceId) -> &[u32] {
+        self.clones_with_clone.get(&clone).map_or(&[], Vec::as_slice)
     }
 
     /// The colocation with this index.
@@ -107,6 +123,7 @@ impl ColocationLists {
     }
 
     /// All colocations that apply to a resource on one side, in order. Some can be repeated.
+    /// If they are the [own](Self::own) ones of a single resource, that list is borrowed.
     pub(in crate::plan::assign) fn effective(
         &self,
         world: World<'_>,
@@ -118,13 +135,14 @@ impl ColocationLists {
         if configured.parent.is_none() && matches!(configured.variant, Variant::Primitive(_)) {
             return Cow::Borrowed(self.own(side, resource));
         }
-        let mut list = Vec::new();
+        let mut list = Cow::Borrowed(&[][..]);
         let collector = Collector { lists: self, world, facts, side, origin: resource };
         collector.collect(resource, &mut list);
-        Cow::Owned(list)
+        list
     }
 
-    fn own(&self, side: Side, resource: ResourceId) -> &[u32] {
+    /// The colocations that name a resource itself.
+    pub(in crate::plan::assign) fn own(&self, side: Side, resource: ResourceId) -> &[u32] {
         match side {
             Side::ThisWith => &self.this_with[resource],
             Side::WithThis => &self.with_this[resource],
@@ -166,8 +184,8 @@ fn rank(resource: &Resource) -> u8 {
 }
 
 /// Builds the list of one resource.
-struct Collector<'a, F> {
-    lists: &'a ColocationLists,
+struct Collector<'l, 'a, F> {
+    lists: &'l ColocationLists,
     world: World<'a>,
     facts: &'a F,
     side: Side,
@@ -175,8 +193,8 @@ struct Collector<'a, F> {
     origin: ResourceId,
 }
 
-impl<F: Facts> Collector<'_, F> {
-    fn collect(&self, resource: ResourceId, list: &mut Vec<u32>) {
+impl<'l, F: Facts> Collector<'l, '_, F> {
+    fn collect(&self, resource: ResourceId, list: &mut Cow<'l, [u32]>) {
         let configured = &self.world.state.resources[resource];
         match &configured.variant {
             Variant::Primitive(_) if resource == self.origin => {
@@ -206,7 +224,7 @@ impl<F: Facts> Collector<'_, F> {
         }
     }
 
-    fn collect_parent(&self, configured: &Resource, list: &mut Vec<u32>) {
+    fn collect_parent(&self, configured: &Resource, list: &mut Cow<'l, [u32]>) {
         if let Some(parent) = configured.parent {
             self.collect(parent, list);
         }
@@ -217,7 +235,7 @@ impl<F: Facts> Collector<'_, F> {
         group: ResourceId,
         configured: &Resource,
         colocated: bool,
-        list: &mut Vec<u32>,
+        list: &mut Cow<'l, [u32]>,
     ) {
         let representative = match self.side {
             Side::ThisWith => configured.children.first(),
@@ -273,10 +291,10 @@ impl<F: Facts> Collector<'_, F> {
 
     /// Adds the own colocations of a resource. Like Pacemaker, this repeats the first one if the
     /// list is not empty. Results depend on it.
-    fn append(&self, resource: ResourceId, list: &mut Vec<u32>) {
+    fn append(&self, resource: ResourceId, list: &mut Cow<'l, [u32]>) {
         let own = self.lists.own(self.side, resource);
         if list.is_empty() {
-            list.extend_from_slice(own);
+            *list = Cow::Borrowed(own);
             return;
         }
         for _ in own {
@@ -285,11 +303,12 @@ impl<F: Facts> Collector<'_, F> {
     }
 
     /// Inserts a colocation at its position in the order.
-    fn insert(&self, index: u32, list: &mut Vec<u32>) {
+    fn insert(&self, index: u32, list: &mut Cow<'l, [u32]>) {
         let position = list.iter().position(|&known| {
             self.lists.compare(self.world, self.facts, self.side, index, known).is_le()
         });
-        list.insert(position.unwrap_or(list.len()), index);
+        let position = position.unwrap_or(list.len());
+        list.to_mut().insert(position, index);
     }
 }
 

@@ -37,13 +37,22 @@ pub(in crate::plan::assign) struct MergeOptions {
     pub(in crate::plan::assign) this_with: bool,
 }
 
+/// The state of a primary, as far as it decides which dependents have influence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    Inactive,
+    HealthyOnOneNode,
+    /// Failed, or active on several nodes.
+    Active,
+}
+
 /// The weight of a direct colocation.
-fn factor(score: Score) -> f32 {
+pub(super) fn factor(score: Score) -> f32 {
     score.value() as f32 / INFINITY
 }
 
 /// The weight of an indirect colocation.
-fn deeper_factor(factor: f32, score: Score) -> f32 {
+pub(super) fn deeper_factor(factor: f32, score: Score) -> f32 {
     factor * score.value() as f32 / INFINITY
 }
 
@@ -115,15 +124,26 @@ impl Assigner<'_> {
     /// Whether the dependent of a colocation influences the placement of its primary. `primary` can
     /// be an instance of the colocation's primary.
     pub(in crate::plan::assign) fn has_influence(&self, link: Link, primary: ResourceId) -> bool {
-        let active_on = self.active_on(primary);
-        // Connections into bundles move easily, so a healthy container does not move for them.
-        if self.configured(link.dependent).meta.remote_nesting_allowed
-            && !self.resources[primary].failed
-            && active_on.len() == 1
-        {
-            return false;
+        self.has_influence_at(link, self.standing(primary))
+    }
+
+    pub(super) fn has_influence_at(&self, link: Link, standing: Standing) -> bool {
+        match standing {
+            Standing::Inactive => true,
+            // Connections into bundles move easily, so a healthy container does not move for them.
+            Standing::HealthyOnOneNode => {
+                link.influence && !self.configured(link.dependent).meta.remote_nesting_allowed
+            }
+            Standing::Active => link.influence,
         }
-        link.influence || active_on.is_empty()
+    }
+
+    pub(super) fn standing(&self, primary: ResourceId) -> Standing {
+        match self.active_on(primary) {
+            [] => Standing::Inactive,
+            [_] if !self.resources[primary].failed => Standing::HealthyOnOneNode,
+            _ => Standing::Active,
+        }
     }
 
     /// Merges the scores of `source`, one end of a colocation, and of the resources behind it.
@@ -164,7 +184,7 @@ impl Assigner<'_> {
         merged
     }
 
-    fn merge(&mut self, target: ResourceId, act: impl FnOnce(&mut Merge<'_, '_>)) {
+    pub(super) fn merge(&mut self, target: ResourceId, act: impl FnOnce(&mut Merge<'_, '_>)) {
         let merging = std::mem::take(&mut self.merging);
         let mut cache = std::mem::take(&mut self.sum_cache);
         let seen = (self.colocations.len(), self.nodes.changes());
@@ -218,6 +238,26 @@ impl Assigner<'_> {
         Some(table)
     }
 
+    /// A function that weights a score of a colocated resource. It returns `None` for scores that
+    /// do not count.
+    pub(super) fn weigher(&self, link: Link, factor: f32) -> impl Fn(Score) -> Option<Score> {
+        // If a dependent avoids its primary and also avoids a node, that does not make the node
+        // attractive for the primary. The exception is a dependent that can run on one node only.
+        let stuck = OnceCell::new();
+        move |score| {
+            let counts_when_negative = || {
+                factor >= 0.0
+                    || self.configured(link.primary).meta.stickiness < -score.value()
+                        && *stuck.get_or_init(|| {
+                            self.has_influence(link, link.primary)
+                                && self.allowed_on_one(link.dependent)
+                        })
+            };
+            let counts = score > Score::ZERO || score.is_negative() && counts_when_negative();
+            counts.then(|| weaken(factor, score))
+        }
+    }
+
     /// Whether a resource is allowed on exactly one node.
     fn allowed_on_one(&self, resource: ResourceId) -> bool {
         self.resources[resource].table.allowed_nodes().take(2).count() == 1
@@ -228,18 +268,18 @@ impl Assigner<'_> {
 pub(super) struct Merge<'a, 'w> {
     pub(super) assigner: &'a Assigner<'w>,
     /// The resource that the scores are merged for. It decides which nodes match.
-    target: ResourceId,
+    pub(super) target: ResourceId,
     /// Resources on the current path, to detect cycles.
-    merging: IdSet<ResourceId>,
+    pub(super) merging: IdSet<ResourceId>,
     pub(super) cache: SumCache,
     /// A reused buffer for changed scores.
     changed: Vec<(NodeRange, Score)>,
     /// Number of colocations that may still be followed.
-    left: u64,
+    pub(super) left: u64,
 }
 
 impl Merge<'_, '_> {
-    fn add(
+    pub(super) fn add(
         &mut self,
         merged: &mut MergedScores,
         source: ResourceId,
@@ -331,24 +371,12 @@ impl Merge<'_, '_> {
         let link = assigner.lists.link(index);
         let nodes = work.table.iter().map(|(node, _)| node);
         let scores = self.best_scores(source, link, nodes, self.target);
-        // If a dependent avoids its primary and also avoids a node, that does not make the node
-        // attractive for the primary. The exception is a dependent that can run on one node only.
-        let stuck = OnceCell::new();
-        let counts_when_negative = |score: Score| {
-            factor >= 0.0
-                || assigner.configured(link.primary).meta.stickiness < -score.value()
-                    && *stuck.get_or_init(|| {
-                        assigner.has_influence(link, link.primary)
-                            && assigner.allowed_on_one(link.dependent)
-                    })
-        };
+        let weigh = assigner.weigher(link, factor);
         self.changed.clear();
         let any_frozen = work.any_frozen();
         for (range, (entry, &score)) in overlaps(work.table.runs(), scores.iter()) {
-            if score == Score::ZERO || score.is_negative() && !counts_when_negative(score) {
-                continue;
-            }
-            let new = entry.score + weaken(factor, score);
+            let Some(weighted) = weigh(score) else { continue };
+            let new = entry.score + weighted;
             if nonnegative && new.is_negative() && entry.score >= Score::ZERO {
                 if entry.score > Score::ZERO {
                     work.frozen.extend(range.nodes());

@@ -26,7 +26,7 @@ use crate::plan::score::{Runs, overlaps};
 /// Sums saturate and infinities are final. So low initial scores end at −INFINITY, high ones at
 /// INFINITY, and the same sum is added to those in between.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ScoreFunction {
+pub(in crate::plan::assign) struct ScoreFunction {
     /// Lower initial scores end at −INFINITY.
     floor: i32,
     /// Initial scores from here on end at INFINITY (if they reach `floor`).
@@ -37,6 +37,8 @@ pub(super) struct ScoreFunction {
     nonnegative_from: i32,
     /// Whether only −INFINITY is added.
     banning: bool,
+    /// Whether an initial 0 is known to stay 0 if scores are kept from becoming negative.
+    keeps_zero: bool,
 }
 
 const INFINITY: i32 = Score::INFINITY.value();
@@ -51,7 +53,7 @@ impl Default for ScoreFunction {
 
 impl ScoreFunction {
     /// Adds a score.
-    fn adding(score: Score) -> ScoreFunction {
+    pub(in crate::plan::assign) fn adding(score: Score) -> ScoreFunction {
         let (lowest, sum) = (1 - INFINITY, score.value());
         let (floor, ceiling) = match score {
             Score::MINUS_INFINITY => (NEVER, NEVER),
@@ -65,11 +67,12 @@ impl ScoreFunction {
             sum,
             nonnegative_from: -INFINITY,
             banning: score.is_minus_infinite(),
+            keeps_zero: score <= Score::ZERO,
         }
     }
 
     /// Checks whether the result is negative.
-    fn checked(self) -> ScoreFunction {
+    pub(super) fn checked(self) -> ScoreFunction {
         ScoreFunction { nonnegative_from: self.nonnegative_from.max(self.reaches(0)), ..self }
     }
 
@@ -80,7 +83,7 @@ impl ScoreFunction {
     }
 
     /// Applies this function, then `next`.
-    fn then(self, next: ScoreFunction) -> ScoreFunction {
+    pub(in crate::plan::assign) fn then(self, next: ScoreFunction) -> ScoreFunction {
         let between = |bound: i32| bound.saturating_sub(self.sum);
         let (floor, ceiling) = match next.floor {
             NEVER => (NEVER, NEVER),
@@ -95,6 +98,7 @@ impl ScoreFunction {
             sum: self.sum.saturating_add(next.sum),
             nonnegative_from: self.nonnegative_from.max(self.passes(next.nonnegative_from)),
             banning: self.banning && next.banning,
+            keeps_zero: self.keeps_zero && next.keeps_zero,
         }
     }
 
@@ -108,7 +112,12 @@ impl ScoreFunction {
         }
     }
 
-    fn apply(self, score: Score) -> Score {
+    /// Whether no checked intermediate result is negative for an initial score.
+    pub(super) fn is_never_negative(self, score: Score) -> bool {
+        score.value() >= self.nonnegative_from
+    }
+
+    pub(in crate::plan::assign) fn apply(self, score: Score) -> Score {
         if score.value() < self.floor {
             Score::MINUS_INFINITY
         } else if score.value() >= self.ceiling {
@@ -118,10 +127,30 @@ impl ScoreFunction {
         }
     }
 
+    /// Whether the function changes no score.
+    pub(super) fn is_identity(self) -> bool {
+        (self.floor, self.ceiling, self.sum) == (1 - INFINITY, INFINITY, 0)
+    }
+
+    /// The function of a cached [`Sum`] as one step of a longer sequence.
+    pub(super) fn as_one_step(self) -> ScoreFunction {
+        // For other sums, `add_sum` fails at a score of 0, and more colocations are followed.
+        ScoreFunction { keeps_zero: self.banning, ..self }
+    }
+
+    /// Applies the function without making a score negative. `None` if a step could freeze the
+    /// node, or could make [`Merge::add_sum`] fail.
+    pub(super) fn apply_without_freezing(self, score: Score) -> Option<Score> {
+        if self.is_never_negative(score) || score.is_minus_infinite() {
+            return Some(self.apply(score));
+        }
+        (self.keeps_zero && score == Score::ZERO).then_some(score)
+    }
+
     /// Applies the function without making a score negative. `None` if that depends on the single
     /// steps.
     fn apply_nonnegative(self, score: Score) -> Option<Score> {
-        if score.value() >= self.nonnegative_from || score.is_minus_infinite() {
+        if self.is_never_negative(score) || score.is_minus_infinite() {
             return Some(self.apply(score));
         }
         self.banning.then(|| match score.value().signum() {
@@ -134,9 +163,9 @@ impl ScoreFunction {
 
 /// The combined effect of a resource and its dependents on the score of each node.
 pub(super) struct Sum {
-    nodes: Runs<ScoreFunction>,
+    pub(super) nodes: Runs<ScoreFunction>,
     /// Number of these resources.
-    sources: u32,
+    pub(super) sources: u32,
 }
 
 /// The index of a colocation whose dependent's scores are requested.
@@ -189,23 +218,10 @@ impl Merge<'_, '_> {
         factor: f32,
         options: MergeOptions,
     ) -> bool {
-        // A factor of exactly 1 means a mandatory colocation.
-        let mandatory = factor == 1.0;
-        if !mandatory
-            || options.this_with
-            || merged.any_frozen()
-            || self.assigner.nodes.have_guests()
-        {
+        if options.this_with || merged.any_frozen() {
             return false;
         }
-        if source != self.assigner.lists.link(index).dependent {
-            return false;
-        }
-        // For a single resource, a cached sum is not faster.
-        if self.influencing_colocations(self.first_member(source)).is_empty() {
-            return false;
-        }
-        let Some(sum) = self.sum(source, index) else {
+        let Some(sum) = self.cached_sum(source, index, factor) else {
             return false;
         };
         let nodes = &self.assigner.nodes;
@@ -213,7 +229,7 @@ impl Merge<'_, '_> {
         let mut changed = Vec::new();
         for (range, (entry, function)) in overlaps(merged.table().runs(), sum.nodes.iter()) {
             never_dropped = never_dropped
-                || entry.score.value() >= function.nonnegative_from
+                || function.is_never_negative(entry.score)
                     && range.nodes().any(|node| nodes.available(node));
             let new = if options.nonnegative {
                 function.apply_nonnegative(entry.score)
@@ -235,8 +251,30 @@ impl Merge<'_, '_> {
         true
     }
 
+    /// The sum of `source` and its dependents, if it is cached for this kind of colocation.
+    pub(super) fn cached_sum(
+        &mut self,
+        source: ResourceId,
+        index: u32,
+        factor: f32,
+    ) -> Option<Rc<Sum>> {
+        // A factor of exactly 1 means a mandatory colocation.
+        let mandatory = factor == 1.0;
+        if !mandatory
+            || self.assigner.nodes.have_guests()
+            || source != self.assigner.lists.link(index).dependent
+        {
+            return None;
+        }
+        // For a single resource, a cached sum is not faster.
+        if self.influencing_colocations(self.first_member(source)).is_empty() {
+            return None;
+        }
+        self.sum(source, index)
+    }
+
     /// The colocations whose dependents influence a resource.
-    fn influencing_colocations(&self, source: ResourceId) -> Vec<u32> {
+    pub(super) fn influencing_colocations(&self, source: ResourceId) -> Vec<u32> {
         let assigner = self.assigner;
         let lists = &assigner.lists;
         let behind = lists.effective(assigner.world, &assigner.resources, Side::WithThis, source);
