@@ -60,6 +60,14 @@ pub(super) fn check<'a>(
                 continue;
             }
             let id = world.document.id(history).unwrap_or_default();
+            // If the agent has not changed, the history does not concern instances on other nodes.
+            let alike = resources.alike(id);
+            if let Some(alike) = alike.filter(|alike| alike.agent.is_of(world.document, history)) {
+                for resource in alike.active_on(node) {
+                    check.active_history(draft, history, resource, node);
+                }
+                continue;
+            }
             for resource in resources.find(id) {
                 check.resource_history(draft, history, resource, node);
             }
