@@ -215,6 +215,22 @@ fn a_change_of_agent_stops_the_old_one_and_erases_its_history() {
 }
 
 #[test]
+fn each_instance_of_a_clone_is_compared_with_its_own_history() {
+    let clone =
+        "<clone id='c'><primitive id='r' class='ocf' provider='test' type='Dummy'/></clone>";
+    let same = history("r", &[("start", 0, NONE)]);
+    let required = |second: &str| {
+        let case = Case { resources: clone, histories: [&same, second], ..Case::default() };
+        let mut actions = case.actions();
+        actions.retain(|action| action.starts_with("r:") && action.contains("required"));
+        actions.join(", ")
+    };
+    assert_eq!(required(&same), "");
+    assert!(required(&history("r", &[("start", 0, "op-digest='0'")])).contains("r:1_start_0 n2"));
+    assert!(required(&same.replace("Dummy", "Other")).contains("r:1_delete_0 n2"));
+}
+
+#[test]
 fn removed_resources_stop_and_their_histories_are_erased() {
     let running = history("r", &[("start", 0, NONE)]);
     let attributes = [("fail-count-r#monitor_10000", "2")];

@@ -57,6 +57,7 @@ impl Assigner<'_> {
             indexes
         };
         let this_with = left_to_apply(Side::ThisWith);
+        // Shared preferences replace the single colocations.
         let with_this =
             if shared[0].1.is_some() { Vec::new() } else { left_to_apply(Side::WithThis) };
         for (mandatory, preferences) in shared {

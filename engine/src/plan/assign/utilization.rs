@@ -335,6 +335,7 @@ impl Assigner<'_> {
         }
         found.add(resource);
         for side in [Side::ThisWith, Side::WithThis] {
+            // Of a clone's dependents only clones count (see `unknown`), and there can be thousands.
             let is_top_clone = self.is_clone(resource) && configured.parent.is_none();
             let indexes = if side == Side::WithThis && is_top_clone {
                 Cow::Borrowed(self.lists.clones_with(resource))

@@ -150,12 +150,14 @@ impl Assigner<'_> {
         resource: ResourceId,
     ) -> Option<ResourceId> {
         let clone = self.dependents.as_ref()?.clone;
+        // An inherited list is borrowed, so its address identifies it.
         let inherited = self.lists.effective(self.world, &self.resources, Side::WithThis, resource);
         std::ptr::eq(&*inherited, self.lists.own(Side::WithThis, clone)).then_some(clone)
     }
 
     /// The preferences of a resource's dependents, if it [shares](Self::shares_dependents) them
-    /// with its clone. Only dependents with influence on `influenced` count.
+    /// with its clone. Only dependents with influence on `influenced` count, which is the clone by
+    /// default. `mandatory` selects only the mandatory colocations, or only the optional ones.
     pub(in crate::plan::assign) fn shared_preferences(
         &mut self,
         resource: ResourceId,
@@ -197,6 +199,7 @@ impl Assigner<'_> {
     ) {
         let nonnegative = self.is_clone(primary);
         let table = &self.resources[primary].table;
+        // The ledger needs the change by each colocation. `Part::record` only knows plain sums.
         let can_record = |all: &Part| {
             !nonnegative && self.always_usable(&all.effect, table, self.merge_steps_left).is_some()
         };

@@ -175,7 +175,12 @@ impl Builder {
 
     /// The attributes of a rule, and those of its expression.
     fn rule(&mut self) -> [&'static str; 2] {
-        let scores = [r#"score-attribute="pingd""#, r#"score="30""#, r#"score="-INFINITY""#];
+        let scores = [
+            r#"score-attribute="pingd""#,
+            r#"score="30""#,
+            r#"score="-20""#,
+            r#"score="-INFINITY""#,
+        ];
         let tests = [
             r#"attribute="pingd" operation="defined""#,
             r#"attribute="pingd" operation="defined""#,
@@ -244,7 +249,8 @@ impl Builder {
         let (resources, constraints) = (self.resources, self.constraints.concat());
         format!(
             r#"<cib validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0"
-            have-quorum="1"><configuration><crm_config>{options}</crm_config><nodes>{nodes}</nodes>
+            have-quorum="1" execution-date="1700000000"><configuration>
+            <crm_config>{options}</crm_config><nodes>{nodes}</nodes>
             <resources><primitive id="fencing" class="stonith" type="fence_dummy"/>{resources}
             </resources><constraints>{constraints}</constraints><rsc_defaults>{defaults}
             </rsc_defaults></configuration><status>{status}</status></cib>"#
