@@ -1,5 +1,7 @@
 //! Tests what the status says while a service does not come back.
 
+use lockstep_engine::parse::Limits;
+use lockstep_engine::simulate::{self, Settings};
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::testing::{Rig, Scripted, graph, step};
@@ -78,6 +80,44 @@ fn an_idle_cluster_starts_nothing() {
     let idle = assess(rig.cluster(), 2_000);
     assert_eq!(summary(&idle), r#"error: db, power and web are down ["power", "db", "web"]"#);
     assert_eq!(idle.problems[0].command.as_deref(), Some("lockstep resource refresh db"));
+}
+
+#[test]
+fn actions_that_wait_for_each_other_are_named() {
+    let circle = [step("db_start_0", "n1", &[1]), step("web_start_0", "n1", &[0])];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&circle)]));
+    let cib = CIB.replace(r#"<node id="3" uname="n3"/>"#, "");
+    rig.apply(Command::ReplaceConfig { expected: None, cib: cib.into() }).unwrap();
+    rig.plan();
+    let text = "The plan cannot be carried out: the actions for db and web wait for each other";
+    let problems = assess(rig.cluster(), 2_000).problems;
+    assert!(problems.iter().any(|it| it.text == text), "{problems:?}");
+}
+
+#[test]
+fn a_bundle_without_a_primary_is_an_error() {
+    let now = Timestamp::utc(2_000);
+    let headline = |score: &str| {
+        let text = format!(
+            r#"<cib validate-with="pacemaker-4.0" have-quorum="1"><configuration><crm_config>
+            <cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set>
+            </crm_config><nodes><node id="1" uname="n1"><instance_attributes id="i">{score}</instance_attributes></node>
+            </nodes><resources><bundle id="box"><meta_attributes id="m">
+            <nvpair id="t" name="container-attribute-target" value="host"/></meta_attributes>
+            <podman image="image" promoted-max="1"/><network control-port="3121"/>{DB}</bundle></resources>
+            <constraints/></configuration><status>
+            <node_state id="1" uname="n1" in_ccm="1" crmd="1" join="member" expected="member"/></status></cib>"#
+        );
+        let mut cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+        let settings =
+            Settings { schedule: true, execute: true, quiet: true, ..Settings::default() };
+        (0..3).for_each(|_| drop(simulate::run(&mut cib, now, &settings).unwrap()));
+        let errors = Assessment::of_cib(&cib, now).problems.into_iter();
+        errors.filter(|it| it.resource.is_some()).map(|it| it.headline().to_owned()).next()
+    };
+    assert_eq!(headline("").as_deref(), Some("box has nothing promoted"));
+    let score = r#"<nvpair id="s" name="master-db" value="5"/>"#;
+    assert_eq!(headline(score), None);
 }
 
 #[test]

@@ -94,7 +94,9 @@ pub(super) fn all(seen: &Seen<'_>) -> Vec<Down> {
         let outside = within(seen, id);
         // Containers that are down explain everything inside them.
         let inside = service_in(seen, id).filter(|_| outside.is_empty() && !is_starting(seen, id));
-        outside.into_iter().chain(inside.into_iter().flat_map(|service| within(seen, service)))
+        let inside = inside.into_iter().flat_map(|service| within(seen, service));
+        let name = &state.resources[id].config_id;
+        outside.into_iter().chain(inside.map(|down| Down { name: name.clone(), ..down }))
     });
     down.filter(|down| !is_device_of_last_node(seen, down)).collect()
 }

@@ -25,12 +25,11 @@ pub(super) fn vacancies(seen: &Seen<'_>) -> Vec<Vacancy> {
     if !seen.is_live || seen.cluster.config.options.stop_all_resources {
         return Vec::new();
     }
-    let services = seen.explainer.top().map(|id| down::service_in(seen, id).unwrap_or(id));
-    services.filter_map(|id| vacancy(seen, id)).collect()
+    seen.explainer.top().filter_map(|id| vacancy(seen, id)).collect()
 }
 
-fn vacancy(seen: &Seen<'_>, id: ResourceId) -> Option<Vacancy> {
-    let state = &seen.cluster.state;
+fn vacancy(seen: &Seen<'_>, top: ResourceId) -> Option<Vacancy> {
+    let (state, id) = (&seen.cluster.state, down::service_in(seen, top).unwrap_or(top));
     let clone = &state.resources[id];
     let is_promotable = matches!(&clone.variant, Variant::Clone(clone) if clone.promotable && clone.promoted_max > 0);
     if clone.removed || !is_promotable {
@@ -57,10 +56,10 @@ fn vacancy(seen: &Seen<'_>, id: ResourceId) -> Option<Vacancy> {
         promoted.is_none_or(|id| state.resource_states[*id].active_on.is_empty())
             || status::suspects(seen.cib).any(|name| primitives.contains(base_name(name)))
     } else {
-        down::is_starting(seen, id)
+        down::is_starting(seen, id) || down::is_starting(seen, top)
     };
     Some(Vacancy {
-        clone: clone.config_id.clone(),
+        clone: state.resources[top].config_id.clone(),
         primitives,
         successor: successor.map(|node| state.nodes[node].name.clone()),
         is_starting,

@@ -313,3 +313,21 @@ fn a_node_that_joins_ends_one_pause_of_a_crashing_service() {
     sim.boot("n2", 2);
     assert_eq!(crashes_in(&mut sim, 20), 1);
 }
+
+#[test]
+fn a_start_that_no_plan_reaches_for_a_minute_is_overdue() {
+    let stuck = [probe("fs_monitor_0", "n2", &[]), step("db_start_0", "n1", &[0])];
+    let mut sim = Sim::running(&[stuck.as_slice(); 4]);
+    let overdue = |sim: &Sim| {
+        let all = sim.leading().overdue(sim.now()).into_iter();
+        Vec::from_iter(all.map(|it| (it.resource, it.plans, it.waits_for)))
+    };
+    for plan in 1..=2 {
+        assert_eq!(overdue(&sim), []);
+        sim.pass_time(31_000);
+        sim.end("n2", &format!("{plan}:1"), 1);
+    }
+    assert_eq!(overdue(&sim), [("db".into(), 3, Some("the probe of fs on n2".into()))]);
+    sim.play();
+    assert_eq!(overdue(&sim), []);
+}
