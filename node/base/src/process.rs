@@ -50,6 +50,17 @@ impl Process {
         field(self.id, 1)?.parse().ok().filter(|id| *id != 0)
     }
 
+    /// The ids of its children, of their children, and so on.
+    #[doc(hidden)]
+    pub fn descendants(self) -> Vec<u32> {
+        let (mut open, mut all) = (children(self.id), Vec::new());
+        while let Some(id) = open.pop() {
+            all.push(id);
+            open.extend(children(id));
+        }
+        if self.is_alive() { all } else { Vec::new() }
+    }
+
     /// Whether it still exists, possibly as a zombie.
     pub fn is_alive(self) -> bool {
         self.started != 0 && start_time(self.id) == Some(self.started)
@@ -63,6 +74,12 @@ impl Process {
     /// Sends SIGKILL if it still exists. Returns whether it did.
     pub fn kill(self) -> bool {
         self.pid().is_some_and(|pid| self.is_alive() && kill_process(pid, Signal::KILL).is_ok())
+    }
+
+    /// Sends SIGTERM if it still exists. Returns whether it did.
+    #[doc(hidden)]
+    pub fn terminate(self) -> bool {
+        self.pid().is_some_and(|pid| self.is_alive() && kill_process(pid, Signal::TERM).is_ok())
     }
 
     /// Sends SIGKILL to its group and to those of its descendants, if the leader still exists. Returns whether it did.

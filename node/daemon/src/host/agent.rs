@@ -294,6 +294,11 @@ impl Agents {
         self.systemd.kill(resource, unit).await;
     }
 
+    /// Whether a stand-in plays this agent. The real service may run beside it.
+    pub(crate) fn is_played(&self, agent: &AgentName) -> bool {
+        self.stand_in.replaces(agent)
+    }
+
     fn is_unit(&self, agent: &AgentName) -> bool {
         (agent.class == "systemd" || agent.class == "service" && !self.lsb.has(&agent.kind))
             && !self.stand_in.replaces(agent)

@@ -24,6 +24,7 @@
 //! | `departure.rs` | moves all services off a worker before its executor ends |
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
+//! | `guests.rs` | lets the stop of a guest succeed only after its process has ended |
 //! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
@@ -40,6 +41,7 @@ mod container;
 pub mod departure;
 mod dial;
 mod directory;
+mod guests;
 pub mod journal;
 mod keeper;
 mod leftovers;

@@ -31,6 +31,13 @@ pub(crate) fn pid_file(operation: &Operation) -> Option<PathBuf> {
     (!name.contains('/')).then(|| Path::new(PID_FILES).join(format!("{name}.pid")))
 }
 
+/// Whether a successful stop of this resource has to end a process of QEMU on this host. Another provider's agent may only
+/// pause its guest, and another hypervisor may have a guest of the same name.
+pub(crate) fn stop_ends_process(operation: &Operation) -> bool {
+    operation.agent.provider.as_deref() == Some("heartbeat")
+        && hypervisor(operation) == DEFAULT_HYPERVISOR
+}
+
 /// The defect of the hypervisor on this host, or of the paths to those of the check's other hosts.
 pub(super) async fn check(check: &Check, operation: &Operation) -> Option<Verdict> {
     let own = hypervisor(operation);

@@ -10,6 +10,7 @@ use tokio::sync::mpsc;
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
+use super::guests::Guest;
 use super::leftovers::{self, Force, Leftovers};
 use super::shell::Event;
 use super::survivors::Survivors;
@@ -27,8 +28,14 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    /// Starts a run. `began_at` is the time in seconds since the epoch.
-    pub(super) fn start(&self, start: StartRun, force: Force, began_at: i64) -> Cancel {
+    /// Starts a run, in which the process of `guest` has to end. `began_at` is the time in seconds since the epoch.
+    pub(super) fn start(
+        &self,
+        start: StartRun,
+        force: Force,
+        guest: Option<Guest>,
+        began_at: i64,
+    ) -> Cancel {
         let StartRun { run, order, operation, fencing } = start;
         if !order.is_empty() {
             let (resource, task) = (&operation.resource, &operation.task);
@@ -45,6 +52,10 @@ impl Runner {
                 self.agents.fence_in_levels(fencing, about, move || agent.rests())
             }
             None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
+        };
+        let ended = match guest {
+            Some(guest) => Box::pin(guest.stop(ended, operation.timeout_ms)),
+            None => ended,
         };
         let ended = self.clone().in_turn(operation.clone(), force, ended);
         tokio::spawn(async move {

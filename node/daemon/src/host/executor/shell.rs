@@ -517,7 +517,8 @@ impl Shell {
     fn start(&mut self, start: StartRun) {
         self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
-        self.running.insert(start.run, self.runner.start(start, force, self.clock.unix_s()));
+        let guest = self.watcher.guest_for(&start.operation);
+        self.running.insert(start.run, self.runner.start(start, force, guest, self.clock.unix_s()));
     }
 
     fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {

@@ -1,7 +1,7 @@
 //! Watches what services consist of, so that a failure need not wait for the next monitor.
 //!
 //! A symptom only makes a monitor due. The agent still decides, so a wrong symptom costs one monitor, and a missed one
-//! is found by polling. Only a health check decides by itself.
+//! is found by polling. Only a health check decides by itself, and a guest's process that [outlives its stop](super::guests).
 
 mod health_checks;
 mod held_failures;
@@ -34,6 +34,7 @@ use self::kernel::DeadAddresses;
 use self::local_faults::LocalFaults;
 pub(super) use self::warnings::Warnings;
 use self::warnings::{Topic, Warning};
+use super::guests::{Guest, Guests};
 use super::leftovers::Force;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
@@ -110,6 +111,7 @@ pub(super) struct Watcher {
     symptoms: mpsc::Receiver<Symptom>,
     settings: watch::Receiver<Settings>,
     health_checks: HealthChecks,
+    guests: Guests,
     held_failures: HeldFailures,
     local_faults: LocalFaults,
     warnings: Warnings,
@@ -138,6 +140,7 @@ impl Watcher {
             symptoms,
             settings,
             health_checks: HealthChecks::default(),
+            guests: Guests::default(),
             held_failures: HeldFailures::default(),
             local_faults: LocalFaults::default(),
             warnings: Warnings::default(),
@@ -268,6 +271,17 @@ impl Watcher {
         }
     }
 
+    /// The guest whose process has to end in this run.
+    pub(super) fn guest_for(&self, operation: &Operation) -> Option<Guest> {
+        self.guests_for(operation)?.stopped_by(operation)
+    }
+
+    /// The known guests, unless the agent's answer alone counts for this resource.
+    fn guests_for(&self, Operation { resource, agent, .. }: &Operation) -> Option<&Guests> {
+        let is_off = self.settings.borrow().get(base_name(resource)).is_some_and(|it| it.is_off);
+        (is_libvirt(agent) && !is_off && !self.agents.is_played(agent)).then_some(&self.guests)
+    }
+
     pub(super) fn run_begins(&mut self, start: &StartRun) {
         let &StartRun { run, ref order, ref operation, .. } = start;
         let Operation { resource, agent, .. } = operation;
@@ -281,7 +295,9 @@ impl Watcher {
         } else if is_libvirt(agent) {
             // Its process need not begin during any run of the agent.
             if operation.interval_ms > 0 {
-                let watch = processes::watch_guest(operation.clone(), self.on_end(resource));
+                let guests = self.guests_for(operation).cloned().unwrap_or_default();
+                let watch =
+                    processes::watch_guest(operation.clone(), guests, self.on_end(resource));
                 self.of_processes.insert(resource.clone(), JoinSet::from_iter([watch]));
             }
         } else if operation.changes_state() {

@@ -18,6 +18,7 @@ use tokio::task::spawn_blocking;
 
 use super::{pid_files, pollable};
 use crate::host::agent::{Ending, Operation, libvirt};
+use crate::host::executor::guests::Guests;
 
 /// Upper bound on the processes that are watched for one run of an agent.
 const MAX_WATCHED: usize = 16;
@@ -52,13 +53,16 @@ pub(super) async fn watch_left_by(agent: Process, paths: Vec<PathBuf>, on_end: i
     }
 }
 
-/// Calls `on_end` when the process of a guest ends.
-pub(super) async fn watch_guest(monitor: Operation, on_end: impl Fn(Ending)) {
-    let find = move || Some(Process::of(pid_files::named_by(&libvirt::pid_file(&monitor)?)?));
-    // The monitor that is beginning finds a guest that has ended before.
-    let Ok(Some(guest)) = spawn_blocking(move || find().filter(|it| it.is_running())).await else {
-        return;
+/// Notes the process of a guest in `guests`, and calls `on_end` when it ends.
+pub(super) async fn watch_guest(monitor: Operation, guests: Guests, on_end: impl Fn(Ending)) {
+    let find = move || {
+        let file = libvirt::pid_file(&monitor)?;
+        let guest = Some(Process::of(pid_files::named_by(&file)?)).filter(|it| it.is_running())?;
+        guests.note(&monitor, file.file_stem()?.to_str()?, guest);
+        Some(guest)
     };
+    // The monitor that is beginning finds a guest that has ended before.
+    let Ok(Some(guest)) = spawn_blocking(find).await else { return };
     match end_of(guest).await {
         Ok(()) => on_end(Ending::Abrupt),
         Err(error) => tracing::warn!(%error, "cannot watch a guest's process"),
