@@ -25,6 +25,7 @@
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
 //! | `guests.rs` | lets the stop of a guest succeed only after its process has ended |
+//! | `logins.rs` | the login sessions that agents open, for `lockstep-kill` |
 //! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
@@ -47,6 +48,7 @@ mod keeper;
 mod leftovers;
 #[doc(hidden)]
 pub mod log_file;
+mod logins;
 mod relay;
 mod rollout;
 mod runner;

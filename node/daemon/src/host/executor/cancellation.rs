@@ -38,6 +38,10 @@ impl Agent {
         self.0.send_replace(None);
     }
 
+    pub(super) fn process(&self) -> Option<Process> {
+        *self.0.borrow()
+    }
+
     /// Its process group.
     pub(super) fn group(&self) -> Option<u32> {
         self.0.borrow().map(|process| process.id)

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::logins::Logins;
 use crate::host::agent::{Agents, Operation, Outcome, Pending, ResultCode};
 
 /// Time that processes get to follow the stop of their service, and the pause between later looks.
@@ -31,10 +32,13 @@ pub(super) async fn stop(
     operation: &Operation,
     call: Pending<Outcome>,
     force: Force,
-    (agents, leftovers): (Agents, Leftovers),
+    (agents, leftovers, logins): (Agents, Leftovers, Logins),
 ) -> Outcome {
     let kill = async || {
-        if tokio::time::timeout(KILL_TIME, agents.kill_service(operation)).await.is_err() {
+        let both = async {
+            tokio::join!(agents.kill_service(operation), logins.kill(&operation.resource))
+        };
+        if tokio::time::timeout(KILL_TIME, both).await.is_err() {
             tracing::warn!(resource = operation.resource, "systemd has not confirmed the kill");
         }
     };
@@ -43,10 +47,11 @@ pub(super) async fn stop(
     }
     let outcome = call.await;
     match force {
-        _ if outcome.code != ResultCode::OK => {}
+        _ if outcome.code != ResultCode::OK => return outcome,
         Force::Never => drop(tokio::spawn(watch(operation.resource.clone(), agents, leftovers))),
         Force::AfterStop | Force::BeforeStop => kill().await,
     }
+    logins.forget(&operation.resource);
     outcome
 }
 

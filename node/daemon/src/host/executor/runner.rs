@@ -12,6 +12,7 @@ use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
 use super::guests::Guest;
 use super::leftovers::{self, Force, Leftovers};
+use super::logins::Logins;
 use super::shell::Event;
 use super::survivors::Survivors;
 use super::turns::Turns;
@@ -23,6 +24,7 @@ pub(super) struct Runner {
     pub containers: Containers,
     pub survivors: Survivors,
     pub leftovers: Leftovers,
+    pub logins: Logins,
     pub turns: Turns,
     pub events: mpsc::Sender<Event>,
 }
@@ -95,7 +97,13 @@ impl Runner {
             let _turn = self.turns.for_action(operation.clone()).await;
             match operation.task.as_str() {
                 "stop" => {
-                    leftovers::stop(&operation, run, force, (self.agents, self.leftovers)).await
+                    leftovers::stop(
+                        &operation,
+                        run,
+                        force,
+                        (self.agents, self.leftovers, self.logins),
+                    )
+                    .await
                 }
                 _ => run.await,
             }
@@ -111,7 +119,12 @@ impl Runner {
     ) -> Pending<Outcome> {
         Box::pin(async move {
             let call = |operation| self.call(operation, self.about(run, &order, &agent));
-            self.survivors.carry_out(operation, call, || agent.group()).await
+            let resource = operation.resource.clone();
+            let may_leave_daemon = operation.changes_state() && operation.task != "stop";
+            tokio::select! {
+                outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
+                never = self.logins.follow(&resource, || agent.process()), if may_leave_daemon => match never {},
+            }
         })
     }
 

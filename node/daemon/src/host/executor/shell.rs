@@ -26,6 +26,7 @@ use super::dial::{Dialers, Dialling, Outlet};
 use super::journal::{Header, Journal, JournalError, PrivateFolder};
 use super::keeper::Keeper;
 use super::leftovers::Leftovers;
+use super::logins::Logins;
 use super::relay::Relay;
 use super::runner::{self, Runner};
 use super::scrub::Scrub;
@@ -414,6 +415,7 @@ impl Shell {
                 containers: Containers::new(folder.join("containers"), &site, relay),
                 survivors: Survivors::open(&folder),
                 leftovers: Leftovers::default(),
+                logins: Logins::default(),
                 turns: Turns::default(),
                 events,
             },
