@@ -113,7 +113,11 @@ const ACCESS_AGENTS: &[&str] = &[
     "fence_scsi",
 ];
 
-/// Agents whose status is "off" only if the machine has stopped for good. In every other state, they say "on" or fail.
+/// Agents whose status is "off" only if the machine has stopped. In every other state, they say "on" or fail.
+///
+/// A hibernated machine also counts as stopped, and the "on" of its fencing resumes it with its services. `fence_pve`
+/// does that, and `fence_aws` and `fence_azure_arm` do not look for hibernation either. A longer wait would not help, so
+/// the manual forbids hibernation.
 ///
 /// Read an agent's source before you add it. Many say "off" for each state that they do not know: `fence_lpar` during a
 /// live migration, `fence_vmware_rest` for a suspended guest, `fence_xvm` for a guest of another host, and
