@@ -24,6 +24,8 @@
 //! | `departure.rs` | moves all services off a worker before its executor ends |
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
+//! | `guests.rs` | lets the stop of a guest succeed only after its process has ended |
+//! | `logins.rs` | the login sessions that agents open, for `lockstep-kill` |
 //! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
@@ -40,11 +42,13 @@ mod container;
 pub mod departure;
 mod dial;
 mod directory;
+mod guests;
 pub mod journal;
 mod keeper;
 mod leftovers;
 #[doc(hidden)]
 pub mod log_file;
+mod logins;
 mod relay;
 mod rollout;
 mod runner;

@@ -10,7 +10,9 @@ use tokio::sync::mpsc;
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
+use super::guests::Guest;
 use super::leftovers::{self, Force, Leftovers};
+use super::logins::Logins;
 use super::shell::Event;
 use super::survivors::Survivors;
 use super::turns::Turns;
@@ -22,13 +24,20 @@ pub(super) struct Runner {
     pub containers: Containers,
     pub survivors: Survivors,
     pub leftovers: Leftovers,
+    pub logins: Logins,
     pub turns: Turns,
     pub events: mpsc::Sender<Event>,
 }
 
 impl Runner {
-    /// Starts a run. `began_at` is the time in seconds since the epoch.
-    pub(super) fn start(&self, start: StartRun, force: Force, began_at: i64) -> Cancel {
+    /// Starts a run, in which the process of `guest` has to end. `began_at` is the time in seconds since the epoch.
+    pub(super) fn start(
+        &self,
+        start: StartRun,
+        force: Force,
+        guest: Option<Guest>,
+        began_at: i64,
+    ) -> Cancel {
         let StartRun { run, order, operation, fencing } = start;
         if !order.is_empty() {
             let (resource, task) = (&operation.resource, &operation.task);
@@ -45,6 +54,10 @@ impl Runner {
                 self.agents.fence_in_levels(fencing, about, move || agent.rests())
             }
             None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
+        };
+        let ended = match guest {
+            Some(guest) => Box::pin(guest.stop(ended, operation.timeout_ms)),
+            None => ended,
         };
         let ended = self.clone().in_turn(operation.clone(), force, ended);
         tokio::spawn(async move {
@@ -84,7 +97,13 @@ impl Runner {
             let _turn = self.turns.for_action(operation.clone()).await;
             match operation.task.as_str() {
                 "stop" => {
-                    leftovers::stop(&operation, run, force, (self.agents, self.leftovers)).await
+                    leftovers::stop(
+                        &operation,
+                        run,
+                        force,
+                        (self.agents, self.leftovers, self.logins),
+                    )
+                    .await
                 }
                 _ => run.await,
             }
@@ -100,7 +119,12 @@ impl Runner {
     ) -> Pending<Outcome> {
         Box::pin(async move {
             let call = |operation| self.call(operation, self.about(run, &order, &agent));
-            self.survivors.carry_out(operation, call, || agent.group()).await
+            let resource = operation.resource.clone();
+            let may_leave_daemon = operation.changes_state() && operation.task != "stop";
+            tokio::select! {
+                outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
+                never = self.logins.follow(&resource, || agent.process()), if may_leave_daemon => match never {},
+            }
         })
     }
 

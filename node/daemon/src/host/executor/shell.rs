@@ -26,6 +26,7 @@ use super::dial::{Dialers, Dialling, Outlet};
 use super::journal::{Header, Journal, JournalError, PrivateFolder};
 use super::keeper::Keeper;
 use super::leftovers::Leftovers;
+use super::logins::Logins;
 use super::relay::Relay;
 use super::runner::{self, Runner};
 use super::scrub::Scrub;
@@ -414,6 +415,7 @@ impl Shell {
                 containers: Containers::new(folder.join("containers"), &site, relay),
                 survivors: Survivors::open(&folder),
                 leftovers: Leftovers::default(),
+                logins: Logins::default(),
                 turns: Turns::default(),
                 events,
             },
@@ -517,7 +519,8 @@ impl Shell {
     fn start(&mut self, start: StartRun) {
         self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
-        self.running.insert(start.run, self.runner.start(start, force, self.clock.unix_s()));
+        let guest = self.watcher.guest_for(&start.operation);
+        self.running.insert(start.run, self.runner.start(start, force, guest, self.clock.unix_s()));
     }
 
     fn tell(&mut self, connection: ConnectionId, message: FromExecutor) {
