@@ -8,6 +8,7 @@ mod cib;
 mod constraints;
 mod explain;
 mod fit;
+mod fit_exchange;
 mod fixture;
 mod golden;
 mod history;
@@ -82,6 +83,7 @@ fn main() -> ExitCode {
         let root = root.clone();
         move || check_digests(&root, update)
     }));
+    trials.push(Trial::test("fit: all guests change sides", || Ok(fit_exchange::check()?)));
     trials.extend(random_trials("", SHORT));
     trials.extend(random_trials("long_", LONG).into_iter().map(|it| it.with_ignored_flag(true)));
     for (name, path) in cases(&root) {

@@ -10,6 +10,7 @@
 //!    once more, so no solution can break a mandatory one.
 
 mod board;
+mod migrations;
 mod pack;
 mod problem;
 mod search;

@@ -1,8 +1,7 @@
 //! A packing under construction: the node of each unit, and the room that is left.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::Reason;
+use super::migrations::{Migration, Migrations, claim};
 use super::problem::{Bond, Mobility, Problem, Relation, UnitId, WHOLE, add, fits, subtract};
 use crate::base::id::{Id, IdSet, NodeId, Table};
 use crate::base::value::Score;
@@ -13,8 +12,7 @@ pub(super) struct Board<'p> {
     pub(super) reasons: Table<UnitId, Option<Reason>>,
     pub(super) tenants: Table<NodeId, Vec<UnitId>>,
     pub(super) free: Table<NodeId, Vec<i64>>,
-    /// The units that migrate from each host. Nothing arrives on other nodes, so nothing waits for them.
-    leaving: BTreeMap<NodeId, BTreeSet<UnitId>>,
+    migrations: Migrations<'p>,
 }
 
 impl<'p> Board<'p> {
@@ -26,7 +24,7 @@ impl<'p> Board<'p> {
             reasons: Table::filled(None, problem.units.len()),
             tenants: Table::filled(Vec::new(), problem.rooms.len()),
             free: problem.rooms.iter().map(|room| room.free.clone()).collect(),
-            leaving: BTreeMap::new(),
+            migrations: Migrations::new(problem),
         };
         for (id, unit) in problem.units.enumerate() {
             if let Some(home) = unit.home.filter(|_| problem.may_stay(unit)) {
@@ -65,19 +63,15 @@ impl<'p> Board<'p> {
         self.nodes[unit] = Some(node);
         self.tenants[node].push(unit);
         subtract(&mut self.free[node], &self.problem.units[unit].needs);
-        if let Some(source) = self.source(unit).filter(|&it| self.problem.rooms[it].is_host) {
-            self.leaving.entry(source).or_default().insert(unit);
+        if let Some(migration) = self.migration(unit) {
+            self.migrations.insert(migration);
         }
     }
 
     /// Takes a unit off its node, and returns that.
     pub(super) fn lift(&mut self, unit: UnitId) -> Option<NodeId> {
-        if let Some(source) = self.source(unit)
-            && let Some(leaving) = self.leaving.get_mut(&source)
-            && leaving.remove(&unit)
-            && leaving.is_empty()
-        {
-            self.leaving.remove(&source);
+        if let Some(migration) = self.migration(unit) {
+            self.migrations.remove(migration);
         }
         let node = self.nodes[unit].take()?;
         if let Some(at) = self.tenants[node].iter().rposition(|&tenant| tenant == unit) {
@@ -90,18 +84,20 @@ impl<'p> Board<'p> {
     /// Puts a unit on a node, unless migrations would then wait for each other.
     pub(super) fn try_put(&mut self, unit: UnitId, node: NodeId) -> bool {
         self.put(unit, node);
-        let may_wait = self.source(unit).is_some() && self.leaving.contains_key(&node);
-        let is_possible = !may_wait || self.order_between_hosts().is_some();
+        let may_wait = self.migration(unit).is_some() && self.migrations.has_departures(node);
+        let is_possible = !may_wait || !self.migrations.is_deadlocked();
         if !is_possible {
             self.lift(unit);
         }
         is_possible
     }
 
-    /// The node from which a unit migrates.
-    fn source(&self, id: UnitId) -> Option<NodeId> {
-        let (unit, node) = (&self.problem.units[id], self.nodes[id]?);
-        unit.home.filter(|&home| home != node && unit.mobility >= Mobility::Migrates)
+    /// The migration that takes a unit to its node.
+    fn migration(&self, id: UnitId) -> Option<Migration> {
+        let (unit, target) = (&self.problem.units[id], self.nodes[id]?);
+        let source =
+            unit.home.filter(|&home| home != target && unit.mobility >= Mobility::Migrates)?;
+        Some(Migration { source, unit: id, target })
     }
 
     /// The mandatory colocations that a unit would break on a node.
@@ -163,60 +159,17 @@ impl<'p> Board<'p> {
     /// The migrations that need not wait for their target to be left. All others wait for every
     /// stop there. `None` if some would wait for each other.
     pub(super) fn schedule(&self) -> Option<IdSet<UnitId>> {
-        let (mut unhindered, mut spare) = self.order_between_hosts()?;
-        for (id, node) in self.nodes.enumerate().filter(|(id, _)| self.source(*id).is_some()) {
-            if !unhindered.contains(id) && node.is_some_and(|to| self.claim(id, to, &mut spare)) {
-                unhindered.insert(id);
+        let (mut unhindered, mut spare) = self.migrations.order()?;
+        for migration in self.nodes.ids().filter_map(|unit| self.migration(unit)) {
+            if !unhindered.contains(migration.unit)
+                && claim(self.problem, migration, &mut spare[migration.target])
+            {
+                unhindered.insert(migration.unit);
             }
         }
         Some(unhindered)
     }
-
-    /// Whether a node still runs a unit that must not run with this one.
-    fn has_rival_on(&self, unit: UnitId, node: NodeId) -> bool {
-        let units = &self.problem.units;
-        units[unit]
-            .relations
-            .iter()
-            .any(|it| it.bond == Bond::Apart && units[it.other].home == Some(node))
-    }
-
-    /// Plays the migrations between hosts. Returns those that have to begin before their target is
-    /// left, and the spare room after them.
-    fn order_between_hosts(&self) -> Option<(IdSet<UnitId>, Spare)> {
-        let (mut leaving, mut spare) = (self.leaving.clone(), Spare::new());
-        let mut unhindered = IdSet::new();
-        while !leaving.is_empty() {
-            let targets = leaving.values().flatten().filter_map(|&id| Some((id, self.nodes[id]?)));
-            let is_left = |(_, target): &(UnitId, NodeId)| !leaving.contains_key(target);
-            let mut done: BTreeSet<_> = targets.clone().filter(is_left).map(|(id, _)| id).collect();
-            if done.is_empty() {
-                let (id, _) = { targets }.find(|&(id, to)| self.claim(id, to, &mut spare))?;
-                unhindered.insert(id);
-                done.insert(id);
-            }
-            leaving.retain(|_, units| {
-                units.retain(|id| !done.contains(id));
-                !units.is_empty()
-            });
-        }
-        Some((unhindered, spare))
-    }
-
-    /// Takes the needs of a unit from a node's spare room, if it can arrive before anything has left.
-    fn claim(&self, unit: UnitId, node: NodeId, spare: &mut Spare) -> bool {
-        let spare = spare.entry(node).or_insert_with(|| self.problem.rooms[node].spare.clone());
-        let needs = &self.problem.units[unit].needs;
-        let is_enough = fits(needs, spare) && !self.has_rival_on(unit, node);
-        if is_enough {
-            subtract(spare, needs);
-        }
-        is_enough
-    }
 }
-
-/// The spare room of the nodes where it has changed.
-type Spare = BTreeMap<NodeId, Vec<i64>>;
 
 /// Spreads the bits of a number, as the last step of SplitMix64 does.
 pub(super) fn mix(number: u64) -> u64 {
