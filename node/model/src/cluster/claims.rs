@@ -66,7 +66,7 @@ impl Cluster {
         let plan = self.transition.as_ref().filter(|plan| plan.is_due(synapse))?;
         let request = request_of(plan, synapse).filter(|it| !self.ledger.covers(it))?;
         let rivals = self.ledger.rivals(&request);
-        // A sound instance of a clone is no news to an operator.
+        // An operator needs the node that is in doubt, and not a sound instance of a clone.
         let is_sound = |it: &Rival<'_>| {
             self.can_answer(it.node)
                 && matches!(self.presence_on(it.node, it.service), Some(Presence::Running(_)))

@@ -202,6 +202,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "ending an overlooked guest",
+        page: "operate/virtual-machines.md#when-something-fails",
+        source: "node/daemon/src/host/executor/guests.rs",
+        benefit: "a guest whose definition is unreadable does not run twice",
+        harm: "it is switched off without a shutdown, even if no other host can boot it",
+        switch: "`lockstep-watch=false`",
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

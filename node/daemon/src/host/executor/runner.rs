@@ -53,7 +53,9 @@ impl Runner {
                 let (about, agent) = (self.about(run, &order, &agent), agent.clone());
                 self.agents.fence_in_levels(fencing, about, move || agent.rests())
             }
-            None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
+            None => {
+                self.clone().operate(run, order.clone(), operation.clone(), force, agent.clone())
+            }
         };
         let ended = match guest {
             Some(guest) => Box::pin(guest.stop(ended, operation.timeout_ms)),
@@ -115,15 +117,17 @@ impl Runner {
         run: RunId,
         order: String,
         operation: Operation,
+        force: Force,
         agent: Agent,
     ) -> Pending<Outcome> {
         Box::pin(async move {
             let call = |operation| self.call(operation, self.about(run, &order, &agent));
             let resource = operation.resource.clone();
-            let may_leave_daemon = operation.changes_state() && operation.task != "stop";
+            let needs_logins =
+                force != Force::Never && operation.changes_state() && operation.task != "stop";
             tokio::select! {
                 outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
-                never = self.logins.follow(&resource, || agent.process()), if may_leave_daemon => match never {},
+                never = self.logins.follow(&resource, || agent.process()), if needs_logins => match never {},
             }
         })
     }
