@@ -9,7 +9,7 @@ use crate::cluster::life::{Phase, Target};
 use crate::cluster::plans::action::{instance, is_on_connection, is_probe, meta};
 use crate::cluster::{Cluster, Refusal, status};
 use crate::orders::tenure::Services;
-use crate::orders::{OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status};
+use crate::orders::{Outcome, REMAINS, Remains, Report, ResultCode, Status};
 
 /// For an event that may have come before any migration.
 const BEFORE_ALL_PLANS: u64 = 0;
@@ -73,7 +73,6 @@ impl Cluster {
         &mut self,
         node: &str,
         action: &GraphAction,
-        order: OrderKey,
         outcome: &Outcome,
     ) {
         let service = instance(action).filter(|_| self.has_claims() && !is_on_connection(action));
@@ -81,9 +80,6 @@ impl Cluster {
         let is_ignored = meta(action, "on_fail") == Some("ignore");
         match action.to_task() {
             Task::Stop if is_ignored => self.waive_claim(service, node),
-            Task::Demote if is_ignored => {
-                drop(self.ledger.prove(service, node, order, Role::Active))
-            }
             // Nothing else has looked for an instance that an operator or another manager has started.
             _ if is_probe(action)
                 && !is_ignored

@@ -117,7 +117,7 @@ impl Cluster {
         remedy.map(|remedy| (remedy, place))
     }
 
-    /// Whether a claim has to stay until something proves it wrong. These are all exceptions, except for failures with
+    /// Whether a claim has to stay until something proves it wrong. These are all exceptions, except for a stop with
     /// `on-fail=ignore`.
     fn needs_proof(&self, node: &str, service: &str, is_arrival: bool) -> bool {
         if !self.may_run_services(node) {
@@ -129,7 +129,6 @@ impl Cluster {
         let is_given_up = || {
             (!answers || self.is_to_be_fenced(node))
                 && !self.is_guest(node)
-                && self.presence_on(node, service) != Some(Presence::Unprobed)
                 && self.starts_before_fencing(service)
         };
         is_accounted_for && !is_given_up()

@@ -112,3 +112,44 @@ fn a_service_that_requires_no_fencing_does_not_wait_for_one() {
         assert_eq!(is_elsewhere, is_recovered, "requires={requires}");
     }
 }
+
+#[test]
+fn a_service_that_requires_no_fencing_is_recovered_from_a_node_lost_during_its_start() {
+    let options = r#"<meta_attributes id="m"><nvpair id="r" name="requires" value="quorum"/></meta_attributes>"#;
+    let mut sim = Sim::machines(3);
+    sim.durations_ms.insert("start", 5_000);
+    sim.codes.insert("fence power", 1);
+    sim.configure_as(&cib("n3", options));
+    sim.run(3_000);
+    assert!(
+        sim.find_agent(|node, it| (node, &*it.resource, &*it.task) == ("n3", "db", "start"))
+            .is_some()
+    );
+    sim.cut_power(&[2]);
+    sim.run(30_000);
+    assert!(runs_on(&sim, "db").iter().any(|node| node != "n3"));
+}
+
+#[test]
+fn an_ignored_failure_of_a_demotion_still_holds_a_promotion_back() {
+    let cib = |home: &str| {
+        format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+            <primitive id="power" class="stonith" type="fence_x"/>
+            <clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>
+            <primitive id="db" class="ocf" provider="lockstep" type="Stateful"><operations>
+            <op id="o" name="demote" interval="0" on-fail="ignore"/></operations></primitive></clone></resources>
+            <constraints><rsc_location id="l" rsc="dbs" role="Promoted" node="{home}" score="9"/></constraints>
+            </configuration></cib>"#
+        )
+    };
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&cib("n3"));
+    sim.run(8_000);
+    assert_eq!(sim.promoted, [("n3".into(), "db".into())].into());
+    sim.codes.insert("demote db", 1);
+    sim.configure_as(&cib("n1"));
+    sim.run(8_000);
+    assert!(sim.operations(2).contains(&"demote db".to_owned()));
+    assert!(!sim.operations(0).contains(&"promote db".to_owned()));
+}

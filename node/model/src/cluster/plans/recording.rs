@@ -145,7 +145,7 @@ impl Cluster {
         let is_doubted = has_stopped && self.doubt_stop(node, resource);
         let is_ignored = meta(action, "on_fail") == Some("ignore");
         if !success {
-            self.follow_failure(node, action, order, outcome);
+            self.follow_failure(node, action, outcome);
         }
         if !success && task == Task::Stop {
             self.note_failed_stop(node, resource, is_ignored);
