@@ -174,7 +174,7 @@ impl Policy for ForgetfulOfPromotion {
         now: Timestamp,
         level: u16,
     ) -> Result<Planned, String> {
-        Engine.plan(cib, transition, now, level)
+        Changed(without_limits).plan(cib, transition, now, level)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
@@ -216,7 +216,22 @@ impl Policy for Changed {
     }
 }
 
+/// Lets the ledger grant every claim. It would make a wrong plan harmless otherwise, and no check would be tried.
+fn without_limits(graph: &mut Graph) {
+    for action in graph.synapses.iter_mut().map(|synapse| &mut synapse.action) {
+        let limit = match action.task.as_str() {
+            "start" => "CRM_meta_clone_max",
+            "promote" => "CRM_meta_promoted_max",
+            _ => continue,
+        };
+        action.attributes.retain(|(name, _)| name != limit);
+        action.attributes.push((limit.to_owned(), u32::MAX.to_string()));
+        action.attributes.sort();
+    }
+}
+
 fn without_waiting_for_fencing(graph: &mut Graph) {
+    without_limits(graph);
     let is_fencing =
         |action: &GraphAction| action.task == "stonith" || action.task.starts_with("stonith_");
     let fencing: Vec<bool> =

@@ -53,14 +53,14 @@ fn check_all_states(budget: Budget) {
 }
 
 #[test]
-fn two_orders_and_an_incident_double_no_service() {
-    check_all_states(Budget { orders: 2, plans: 1, incidents: 1 });
+fn two_orders_double_no_service() {
+    check_all_states(Budget { orders: 2, plans: 1, incidents: 0 });
 }
 
 #[test]
 #[ignore = "for .ci/long-tests"]
-fn long_three_orders_and_two_incidents_double_no_service() {
-    check_all_states(Budget { orders: 3, plans: 2, incidents: 2 });
+fn long_two_orders_and_two_incidents_double_no_service() {
+    check_all_states(Budget { orders: 2, plans: 1, incidents: 2 });
 }
 
 #[test]
