@@ -163,9 +163,9 @@ impl Ledger {
             Purpose::Start | Purpose::Send(_) if own.is_some_and(|own| is_taken(&own)) => {
                 return Vec::from_iter(own);
             }
-            Purpose::Send(source) => Some(source),
-            Purpose::Receive(source) if own.is_some() => Some(source),
-            Purpose::Start | Purpose::Promote | Purpose::Receive(_) => None,
+            // The source is only stopped after both halves.
+            Purpose::Send(source) | Purpose::Receive(source) => Some(source),
+            Purpose::Start | Purpose::Promote => None,
         };
         let is_other = |it: &Rival<'_>| (it.service, it.node) != (service, node);
         let rivals = if purpose == Purpose::Promote {

@@ -12,13 +12,17 @@ use lockstep_engine::time::Timestamp;
 use super::request_of;
 use crate::cluster::event::What;
 use crate::cluster::ledger::{Purpose, Request, Rival};
-use crate::cluster::plans::action::{agent, instance, interval_ms};
+use crate::cluster::plans::action::{instance, interval_ms};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::probes::migrations;
+use crate::cluster::probes::sent_as::service_of;
 use crate::cluster::status::Presence;
 use crate::cluster::{Cluster, base_name, status};
-use crate::orders::AgentName;
+use crate::orders::{AgentName, Remains, ResultCode};
+
+const UNPROBED: (ResultCode, &str) =
+    (ResultCode::UNKNOWN_ERROR, "it may run, and no plan probes it");
 
 /// What to do about a service on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +30,8 @@ enum Remedy {
     /// The configuration lets the cluster go on without proof.
     Waive,
     Probe,
+    /// The engine does not probe it there, for example inside a bundle. Only a stop can end the claim.
+    Stop,
     /// A migration may have reached the node after its fencing.
     FenceAgain,
     /// The waiting action is from an earlier plan, and may withhold the work that it waits for.
@@ -48,8 +54,12 @@ impl Cluster {
         }
         for (remedy, service, node, synapse) in &steps {
             let action = self.transition.as_ref()?.action(*synapse).clone();
-            match (remedy, agent(&action)) {
-                (Remedy::Probe, Some(agent)) => self.mark_for_probe(node, service, &agent, news),
+            match (remedy, service_of(&action)) {
+                (Remedy::Probe, Some(it)) => self.mark_for_probe(node, service, &it.agent, news),
+                (Remedy::Stop, Some(it)) => {
+                    let probe = Remains { task: "monitor".to_owned(), ..it };
+                    self.record_failed_probe(node, service, &probe, UNPROBED);
+                }
                 (Remedy::FenceAgain, _) => self.expect_arrival_on(node, &action),
                 _ => {}
             }
@@ -108,6 +118,11 @@ impl Cluster {
             (None, _) if self.is_fenced_host(node) => {
                 self.sent_as(node, base_name(service)).is_none().then_some(Remedy::FenceAgain)
             }
+            (None, Some(Presence::Unprobed))
+                if request.purpose != Purpose::Promote && self.would_have_probed(node) =>
+            {
+                Some(Remedy::Stop)
+            }
             (None, presence) if is_overlooked(presence, request) => Some(Remedy::Probe),
             (Some(_), None | Some(Presence::Stopped | Presence::Running(_))) => {
                 self.can_answer(place).then_some(Remedy::Probe)
@@ -115,6 +130,12 @@ impl Cluster {
             _ => is_carried.then_some(Remedy::Replan),
         };
         remedy.map(|remedy| (remedy, place))
+    }
+
+    /// Whether the present plan would have the probe for each mark on a node, if the engine allowed one.
+    fn would_have_probed(&self, node: &str) -> bool {
+        let is_whole = |plan: &Transition| plan.aborted.is_none() && plan.carried().is_empty();
+        self.can_answer(node) && self.transition.as_ref().is_some_and(is_whole)
     }
 
     /// Whether a claim has to stay until something proves it wrong. These are all exceptions, except for a stop with

@@ -1,9 +1,12 @@
 //! What the ledger does with plans that would run a service twice.
 
-use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::testing::{Step, next_plan, probe, step};
+use crate::cluster::command::{Cleanup, Command, Lifetime};
+use crate::cluster::ledger::{Ledger, Purpose, Request, Role};
+use crate::cluster::status::Presence;
+use crate::cluster::testing::{Rig, Scripted, Step, graph, next_plan, probe, step};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;
+use crate::orders::OrderKey;
 
 fn start(node: &'static str) -> Step {
     step("db_start_0", node, &[])
@@ -152,4 +155,30 @@ fn an_ignored_failure_of_a_demotion_still_holds_a_promotion_back() {
     sim.run(8_000);
     assert!(sim.operations(2).contains(&"demote db".to_owned()));
     assert!(!sim.operations(0).contains(&"promote db".to_owned()));
+}
+
+#[test]
+fn a_claim_that_no_plan_probes_gets_its_service_stopped() {
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&[start("n1")]), graph(&[start("n2")])]));
+    rig.plan();
+    rig.report("n1", (1, 1), 0).unwrap();
+    rig.apply(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } })
+        .unwrap();
+    assert_eq!(rig.cluster().presence_on("n1", "db"), Some(Presence::Unprobed));
+    rig.plan();
+    let recorded = r#"operation="monitor" rc-code="1""#;
+    assert!(rig.cluster().cib().to_xml().contains(recorded));
+    assert_eq!(rig.transition().aborted.as_deref(), Some("db may still run on n1"));
+}
+
+#[test]
+fn the_second_half_of_a_migration_does_not_wait_for_the_stop_that_follows_it() {
+    let mut ledger = Ledger::default();
+    ledger.raise("db", "n1", Role::Active);
+    let order = OrderKey { transition: 2, action: 1 };
+    let request = |purpose| Request { order, service: "db", node: "n2", purpose, limit: 1 };
+    assert!(
+        !ledger.claim(&request(Purpose::Start)) && !ledger.claim(&request(Purpose::Receive("n3")))
+    );
+    assert!(ledger.claim(&request(Purpose::Receive("n1"))));
 }

@@ -59,7 +59,13 @@ fn two_orders_double_no_service() {
 
 #[test]
 #[ignore = "for .ci/long-tests"]
-fn long_two_orders_and_two_incidents_double_no_service() {
+fn long_two_orders_and_an_incident_double_no_service() {
+    check_all_states(Budget { orders: 2, plans: 1, incidents: 1 });
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn no_order_doubles_a_service_after_many_incidents() {
     check_all_states(Budget { orders: 2, plans: 1, incidents: 2 });
 }
 

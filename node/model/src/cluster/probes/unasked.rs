@@ -157,7 +157,7 @@ impl Cluster {
     }
 
     /// Makes the next plan stop a resource that no probe will find.
-    pub(super) fn record_failed_probe(
+    pub(in crate::cluster) fn record_failed_probe(
         &mut self,
         node: &str,
         resource: &str,
