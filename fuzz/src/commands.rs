@@ -509,6 +509,8 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
                 Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
             NodeNews::Ahead { tenant, progress, services }
         }
+        _ if kind >= 224 => NodeNews::WentOnByForce,
+        _ if kind >= 192 => NodeNews::Unseen { process },
         _ if kind >= 128 => NodeNews::Differs { process, services },
         _ => NodeNews::ConfirmedDown { process },
     }

@@ -56,6 +56,7 @@ use levels::additions::Additions;
 use levels::versions::{Earlier, Versions};
 use life::Life;
 use nodes::journals::LatestServices;
+use nodes::old_log::LogAge;
 use nodes::rotation::Rotation;
 use plans::agreement::Agreement;
 use plans::history::{Endings, History};
@@ -191,6 +192,7 @@ pub struct Cluster {
     ticket_holders: Holders,
     /// From level 7 on: where each service may run.
     ledger: Ledger,
+    log_age: LogAge,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -255,6 +257,7 @@ impl Cluster {
             latest_services: LatestServices::new(),
             ticket_holders: Holders::new(),
             ledger: Ledger::default(),
+            log_age: LogAge::default(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,

@@ -244,10 +244,17 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "spare_running_machines",
     ),
     (
-        "If a take-over by force loses entries, workers that are not connected to its controller are switched off first.",
+        "Before entries are lost, unconnected machines are switched off if the log lacks them, or at level 6.",
         Unknowable,
-        "runbooks/losses.rs",
-        "give_up_entries",
+        "runbooks/snapshots.rs",
+        "guarded_machines",
+    ),
+    ("So are remote nodes, and all machines without fencing.", Limit, "runbooks/snapshots.rs", "is_remote"),
+    (
+        "Only the disks of all controllers are put back, to one moment with the same members. No memory is.",
+        Gap,
+        "runbooks/snapshots.rs",
+        "put_snapshot_back",
     ),
     (
         "Harmless runs with watchdogs or shared disks have no upgrade.",

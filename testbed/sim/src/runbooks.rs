@@ -5,6 +5,7 @@ mod backups;
 mod losses;
 mod maintenance;
 mod rolling;
+mod snapshots;
 mod stopping;
 mod workers;
 
@@ -21,6 +22,7 @@ use super::world::{Event, MachineId, Part, Process, World, note};
 use backups::Backup;
 pub(super) use backups::StartUp;
 use rolling::Rolling;
+use snapshots::Snapshot;
 pub(super) use stopping::Unit;
 
 /// Time until the first runbook, in microseconds: services have to run first.
@@ -78,14 +80,19 @@ const BY_STATUS: &[Runbook] = &[
 const IN_PLACE: Runbook =
     ("restart Lockstep on a node in maintenance", World::restart_node_in_maintenance);
 
+/// A seed that has it takes it in half of its turns.
+const OLD_DISKS: Runbook =
+    ("take a snapshot of all controllers' disks, and put it back later", World::prepare_snapshot);
+
 const ALL: &[&[Runbook]] =
-    &[RUNBOOKS, AFTER_LOSSES, WHILE_STOPPED, BY_STATUS, &[OUTDATED_SURVIVOR, IN_PLACE]];
+    &[RUNBOOKS, AFTER_LOSSES, WHILE_STOPPED, BY_STATUS, &[OUTDATED_SURVIVOR, IN_PLACE, OLD_DISKS]];
 
 /// The state of the operator. Seeds without runbooks run as if they did not exist.
 pub(super) struct Runbooks {
     random: Random,
     chosen: Vec<&'static Runbook>,
     backup: Backup,
+    snapshot: Option<Snapshot>,
     /// Whether the operator has gone on by force.
     is_forced: bool,
     /// The log indexes of the removals of nodes.
@@ -120,6 +127,8 @@ pub(super) enum RunbookEvent {
     LoseAllBut(MachineId),
     /// Tell the last controller to go on by force.
     Force(MachineId),
+    TakeSnapshot,
+    PutSnapshotBack,
     Rollout,
     /// A worker that leaves asks for the status. It has last seen an action at this time.
     WorkerLooks {
@@ -139,6 +148,8 @@ impl Runbooks {
             chosen.extend(AFTER_LOSSES);
         } else if Random::new(seed ^ 0x057a_1e00).per_mille(300) {
             chosen.resize(2 * chosen.len(), &OUTDATED_SURVIVOR);
+        } else if Random::new(seed ^ 0x01dd_15c5).per_mille(400) {
+            chosen.resize(2 * chosen.len(), &OLD_DISKS);
         }
         if Random::new(seed ^ 0x0019_1ace).per_mille(250) {
             chosen.resize(2 * chosen.len(), &IN_PLACE);
@@ -151,6 +162,7 @@ impl Runbooks {
             random,
             chosen,
             backup: Backup::default(),
+            snapshot: None,
             is_forced: false,
             removals: BTreeSet::new(),
             rolling: None,
@@ -182,6 +194,8 @@ impl World {
             RunbookEvent::Tidy(machine) => self.tidy(machine),
             RunbookEvent::EndMaintenance => _ = self.set_maintenance(false),
             RunbookEvent::EndNodeMaintenance => self.set_node_maintenance(None),
+            RunbookEvent::TakeSnapshot => self.take_snapshot(),
+            RunbookEvent::PutSnapshotBack => self.put_snapshot_back(),
             RunbookEvent::Restore => self.restore_backup(),
             RunbookEvent::Confirm { target, asked } => self.confirm_without_quorum(target, asked),
         }

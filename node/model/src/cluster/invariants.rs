@@ -45,7 +45,8 @@ impl Cluster {
         let is_shown = |(node, state)| {
             let life = self.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
             life.is_none_or(|life| {
-                life.phase.is_open() == (cib.attr(state, "expected") == Some("member"))
+                (life.phase.is_open() || self.is_distrusted(node))
+                    == (cib.attr(state, "expected") == Some("member"))
                     && (life.phase != Phase::Up || status::is_member(cib, state))
             })
         };

@@ -8,6 +8,7 @@ pub(super) mod journals;
 pub(super) mod lives;
 mod locks;
 pub(super) mod membership;
+pub(super) mod old_log;
 pub(super) mod parked;
 pub mod remote;
 pub mod removal;

@@ -36,11 +36,11 @@ pub(super) use history::{
 pub use history::{forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
 #[doc(hidden)]
-pub use node::{Offline, has_connection, unlist};
+pub use node::{Offline, has_connection, is_unseen, unlist};
 pub(super) use node::{
-    connection_begins, connection_ends, end_membership, expect_again, forget_node, forget_node_but,
-    forget_unlisted, is_member, is_remote_state, mark_deletion, mark_departure, member_is_remote,
-    remote_is_fenced, show_as_remote, states, with_deleted_connection,
+    connection_begins, connection_ends, doubt_departure, end_membership, expect_again, forget_node,
+    forget_node_but, forget_unlisted, is_member, is_remote_state, mark_deletion, mark_departure,
+    member_is_remote, remote_is_fenced, show_as_remote, states, with_deleted_connection,
 };
 pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,

@@ -15,6 +15,7 @@ use super::failures::Failure;
 use super::fencing::records::{CONFIRMED, FencingRecord};
 use super::levels::feature::Feature;
 use super::life::{Phase, Target};
+use super::nodes::old_log::Sighting;
 use super::plans::action::is_on;
 use super::plans::policy::ActionResult;
 use super::probes::{migrations, unasked};
@@ -256,7 +257,10 @@ impl Cluster {
                 transition.confirm(synapse, true);
                 self.advance(news);
             }
-            _ => self.interrupt(&format!("{node} is confirmed to be down"), news),
+            _ => {
+                self.sight(&node, Sighting::Other);
+                self.interrupt(&format!("{node} is confirmed to be down"), news);
+            }
         }
         Ok(())
     }

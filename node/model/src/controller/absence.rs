@@ -112,6 +112,12 @@ impl Controller {
         self.absences.get(node).map(|absence| absence.since_ms)
     }
 
+    /// Whether an executor has been away for longer than it needs after a pause.
+    pub(super) fn has_lost_executor(&self, node: &str, now: Moment) -> bool {
+        let since_ms = self.absent_since_ms(node);
+        since_ms.is_some_and(|ms| now.monotonic_ms.saturating_sub(ms) >= AFTER_PAUSE_MS)
+    }
+
     /// The questions that this node has to ask its fence devices now. An absence has one open question at most.
     pub(super) fn due_power_queries(&mut self, now: Moment) -> Vec<PowerQuery> {
         let may_take_over =

@@ -327,7 +327,7 @@ impl Leading {
             }
             Command::NodeUp { node, .. }
             | Command::NodeLost { node, .. }
-            | Command::Life { node, news: NodeNews::Hello { .. } } => {
+            | Command::Life { node, news: NodeNews::Hello { .. } | NodeNews::Unseen { .. } } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
                 }
@@ -346,7 +346,11 @@ impl Leading {
             | Command::NodeLost { node, .. }
             | Command::Life {
                 node,
-                news: NodeNews::Hello { .. } | NodeNews::Ahead { .. } | NodeNews::Differs { .. },
+                news:
+                    NodeNews::Hello { .. }
+                    | NodeNews::Ahead { .. }
+                    | NodeNews::Differs { .. }
+                    | NodeNews::Unseen { .. },
             } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
@@ -599,7 +603,7 @@ impl Controller {
         }
     }
 
-    /// The online nodes whose executors are not connected to this leader, each with the time at which it counts as lost.
+    /// The awaited nodes whose executors are not connected to this leader, each with the time at which it counts as lost.
     fn absent_nodes(&self) -> Vec<(String, u64)> {
         let Some(leading) = &self.leading else {
             return Vec::new();
@@ -628,7 +632,8 @@ impl Controller {
             })
         };
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
-        online.filter_map(|(node, _)| lost_at_ms(node).map(|at_ms| (node.clone(), at_ms))).collect()
+        let awaited = online.map(|(node, _)| node.as_str()).chain(self.doubtful_absences());
+        awaited.filter_map(|node| Some((node.to_owned(), lost_at_ms(node)?))).collect()
     }
 
     /// Whether a node's machine may run, so that its executor is about to connect. After a repair of the network, votes
@@ -690,11 +695,16 @@ impl Controller {
             return;
         };
         for (node, lost_at_ms) in absent {
-            let incarnation = self.cluster.nodes()[&node].incarnation;
+            let NodeRecord { incarnation, online, .. } = self.cluster.nodes()[&node];
             let following = leading.nodes.entry(node.clone()).or_default();
             if now.monotonic_ms >= lost_at_ms && !following.proposed_change {
                 following.proposed_change = true;
-                out.push(propose(now, Command::NodeLost { node, incarnation, clean: false }));
+                let command = if online {
+                    Command::NodeLost { node, incarnation, clean: false }
+                } else {
+                    Command::Life { node, news: NodeNews::Unseen { process: incarnation } }
+                };
+                out.push(propose(now, command));
             }
         }
     }

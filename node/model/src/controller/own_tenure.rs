@@ -4,6 +4,7 @@
 //!   wants the node back: then another executor is started.
 //! - When the node is fenced and lives, the controller ends. The device has only cut the node off its disks or its
 //!   network, or has said what is not true. As under Pacemaker, an operator starts it again, or it restarts the machine.
+//!   If the machine counts as off, its services run twice, so its executor stops them first.
 //! - The watchdog is disarmed only if the log knows all services that stay. Otherwise the others would wait for a
 //!   reset, and then start these services a second time.
 
@@ -84,6 +85,14 @@ pub(super) fn reaction(cluster: &Cluster) -> Reaction {
     }
 }
 
+/// Whether a node that lives through its fencing has to stop its services itself. It counts as off, so they still reach
+/// their data, and no reset ends them. A guest that has hibernated is such a node.
+pub(super) fn stops_before_ending(cluster: &Cluster, node: &str) -> bool {
+    cluster.life(node).is_some_and(|life| life.phase == Phase::Fenced && !life.is_cut_off)
+        && reaction(cluster) == Reaction::Stop
+        && !cluster.may_reset_itself(node)
+}
+
 impl Controller {
     /// The reason for which this controller has to end at once, if there is one.
     #[doc(hidden)]
@@ -122,7 +131,13 @@ impl Controller {
             Phase::Up | Phase::Lost => false,
             Phase::Down | Phase::Parked(_) => is_final && !self.is_connected(node),
             Phase::Fenced => {
-                if is_final && self.own.sign_off.is_none() && self.own_node.is_some() {
+                let awaits_stops =
+                    stops_before_ending(&self.cluster, node) && !self.has_lost_executor(node, now);
+                if is_final
+                    && self.own.sign_off.is_none()
+                    && self.own_node.is_some()
+                    && !awaits_stops
+                {
                     self.own.halt.get_or_insert(Halt::Fenced(reaction(&self.cluster)));
                 }
                 false

@@ -257,7 +257,7 @@ impl Repeats {
             cluster.wanted().is_none() && cluster.transition().is_none_or(Transition::is_over);
         if !events.is_empty() && is_urgent(command) {
             *self = Self::default();
-        } else if !events.is_empty() && changes_nodes(command) {
+        } else if !events.is_empty() && changes_nodes(command, cluster) {
             (self.failures, self.successes) = Default::default();
             // That does not repair a service. If it crashes once more, its pauses go on.
             self.crashes.0.values_mut().flatten().for_each(|series| series.is_waived = true);
@@ -409,14 +409,14 @@ fn is_urgent(command: &Command) -> bool {
     }
 }
 
-/// Whether a command tells of a node that comes or goes.
-fn changes_nodes(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::Life { .. }
-            | Command::NodeUp { .. }
-            | Command::NodeLost { .. }
-            | Command::SwitchedOff { .. }
-            | Command::ConfirmFenced { .. }
-    )
+/// Whether a command tells of a node that comes or goes. A guest does that in each round of a loop which restarts it.
+fn changes_nodes(command: &Command, cluster: &Cluster) -> bool {
+    match command {
+        Command::Life { node, .. }
+        | Command::NodeUp { node, .. }
+        | Command::NodeLost { node, .. }
+        | Command::SwitchedOff { node, .. }
+        | Command::ConfirmFenced { node } => !cluster.is_guest(node),
+        _ => false,
+    }
 }

@@ -19,7 +19,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
-use crate::cluster::command::{Command, ControllerId};
+use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_on, parameter};
@@ -378,6 +378,10 @@ impl Controller {
             return;
         };
         let own = self.own_node.as_deref().unwrap_or_default();
+        let forced = Command::Life { node: own.to_owned(), news: NodeNews::WentOnByForce };
+        if lost.take_over.said.is_forced(now) && self.cluster.versions().permit(&forced).is_ok() {
+            self.switched_off.push(forced);
+        }
         for target in targets.iter_mut().filter(|target| target.order.is_none()) {
             self.switched_off.extend(target.ended(own, CONFIRMED));
         }

@@ -10,6 +10,7 @@ mod leaders;
 mod loops;
 mod namesakes;
 mod nodes;
+mod old_logs;
 mod orders;
 mod overtaking;
 mod proposals;

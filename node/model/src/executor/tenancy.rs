@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Effects, Executor, KnownOrder};
-use crate::orders::tenure::{Dismissal, End, Progress, Services, SignOff, Tenant, Tenure};
+use crate::orders::tenure::{
+    Dismissal, End, Progress, Reaction, Services, SignOff, Tenant, Tenure,
+};
 use crate::orders::{
     ConnectionId, FromExecutor, KnownRole, Operation, Order, OrderKey, ResultCode, SENT_AS, Work,
 };
@@ -63,6 +65,8 @@ pub(super) struct Clearing {
     demoted: BTreeSet<String>,
     /// Whether another service has stopped since the first of these failures.
     is_worth_repeating: bool,
+    /// The reaction to its fencing that follows the stops. Without one, it begins another tenure.
+    reaction: Option<Reaction>,
 }
 
 /// The machine on which an executor starts.
@@ -230,6 +234,9 @@ impl Executor {
     }
 
     pub(super) fn dismiss(&mut self, why: Dismissal, out: &mut Effects) {
+        if let (Dismissal::Fenced(reaction), Some(clearing)) = (why, &mut self.clearing) {
+            clearing.reaction = Some(reaction);
+        }
         match why {
             _ if self.tenancy.is_none() || self.is_dismissed() => {}
             Dismissal::Fenced(reaction) => self.end(End::Fenced(reaction), out),
@@ -277,11 +284,12 @@ impl Executor {
             }
         }
         if clearing.is_worth_repeating && self.next_stop(&clearing.failed).is_none() {
-            clearing = Clearing::default();
+            clearing = Clearing { reaction: clearing.reaction, ..Clearing::default() };
         }
         let Some(mut next) = self.next_stop(&clearing.failed) else {
             let stuck = clearing.failed.pop_first().map(|resource| End::Stuck { resource });
-            return self.end(stuck.unwrap_or(End::Superseded { number: 0 }), out);
+            let end = stuck.or(clearing.reaction.map(End::Fenced));
+            return self.end(end.unwrap_or(End::Superseded { number: 0 }), out);
         };
         // The sequence number grows with each stop, also across restarts.
         let [a, b, c, d, ..] = self.next_sequence.to_le_bytes();

@@ -88,6 +88,11 @@ impl LogChecks {
         self.entries.split_off(&(index + 1)).into_values().collect()
     }
 
+    /// Controllers with old disks use their terms again.
+    pub(crate) fn forget_leaders(&mut self) {
+        self.leaders.clear();
+    }
+
     /// The last index that any controller applied.
     pub(crate) fn last(&self) -> u64 {
         self.entries.last_key_value().map_or(0, |(index, _)| *index)

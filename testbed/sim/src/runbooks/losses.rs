@@ -101,13 +101,16 @@ impl World {
         self.after_step(wait, RunbookEvent::Force(survivor));
     }
 
-    /// The command says that it loses what the survivor lacks, and that unconnected workers have to be off.
+    /// The command says that it loses what the survivor lacks, and that workers which it does not know have to be off.
     fn give_up_entries(&mut self, survivor: MachineId) {
         let Some(own) = &self.machines[survivor].controller else { return };
         let (index, plan) = (own.core.cluster().index(), own.core.cluster().planned());
         let workers = self.scenario.controllers..self.machines.len();
+        let known = self.guarded_machines(own.core.cluster());
         let silent =
-            Vec::from_iter(workers.filter(|at| !own.core.is_connected(&self.machines[*at].name)));
+            Vec::from_iter(workers.filter(|at| {
+                !known.contains(at) && !own.core.is_connected(&self.machines[*at].name)
+            }));
         note!(self, "the entries after {index} may be lost");
         for machine in silent {
             self.lose_power(machine, false);

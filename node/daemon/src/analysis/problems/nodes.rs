@@ -267,6 +267,9 @@ fn why_unclean(seen: &Seen<'_>, node: &NodeExplanation, reason: &str) -> String 
     if status::has_left_in_order(seen.cib, &node.node) {
         return format!("it may have left {} running", listed(&services_on(seen, &node.node)));
     }
+    if status::is_unseen(seen.cib, &node.node) {
+        return "it was not seen since the cluster started".to_owned();
+    }
     if status::member_since(seen.cib, &node.node).is_none() {
         return "it was lost".to_owned();
     }

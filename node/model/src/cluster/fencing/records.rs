@@ -10,6 +10,7 @@ use super::self_fencing::{is_switching_off, is_unfencing};
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
+use crate::cluster::nodes::old_log::Sighting;
 use crate::cluster::plans::action::is_on;
 use crate::cluster::{Cluster, Refusal, attributes, status};
 use crate::orders::{OrderKey, fencing_device};
@@ -145,6 +146,7 @@ impl Cluster {
         }
         self.fencings.add(fencing);
         status::bump(&mut self.cib, "num_updates");
+        self.sight(&node, Sighting::Other);
         self.interrupt(&format!("{node} was switched off"), news);
         Ok(())
     }

@@ -155,6 +155,9 @@ pub enum Feature {
     /// No service is started, promoted or migrated without a claim in the ledger.
     #[doc(hidden)]
     KeepsClaims,
+    /// A log that may be old trusts no absence of a node.
+    #[doc(hidden)]
+    DoubtsOldLogs,
 }
 
 impl Feature {
@@ -223,7 +226,8 @@ impl Feature {
             | Self::StopsInsideGuestsFirst
             | Self::ForgetsFormerGuests
             | Self::KeepsLaunchedServices
-            | Self::KeepsClaims => 7,
+            | Self::KeepsClaims
+            | Self::DoubtsOldLogs => 7,
         }
     }
 

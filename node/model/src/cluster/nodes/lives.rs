@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use lockstep_engine::value::boolean;
 
+use super::old_log::Sighting;
 use super::{hidden_attributes, unsteady};
 use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::event::What;
@@ -39,12 +40,14 @@ impl Cluster {
     #[doc(hidden)]
     pub fn may_run_services(&self, node: &str) -> bool {
         self.life(node).is_some_and(|life| life.phase.may_run_services())
+            || self.is_distrusted(node)
     }
 
     /// Whether a service could run twice if a new machine joined under this name.
     #[doc(hidden)]
     pub fn is_name_in_use(&self, node: &str) -> bool {
-        let is_kept = self.life(node).is_some_and(|life| life.keeps_name());
+        let is_kept =
+            self.life(node).is_some_and(|life| life.keeps_name()) || self.is_distrusted(node);
         is_kept && self.guards_name(node)
             || self.was_removed_cut_off(node) && self.is_fencing_enabled()
     }
@@ -172,6 +175,8 @@ impl Cluster {
             NodeNews::Differs { process, services } => {
                 self.probe_differences(&node, process, &services, news)
             }
+            NodeNews::WentOnByForce => self.note_force(&node, news),
+            NodeNews::Unseen { process } => self.doubt_absence(&node, process, news),
         }
     }
 
@@ -194,6 +199,9 @@ impl Cluster {
             // It has joined before the group knew of tenures.
             self.suspect_unknown(&node, services, news);
             return Ok(());
+        }
+        if !self.is_remote(&node) {
+            self.sight(&node, if is_same_boot { Sighting::Other } else { Sighting::Booted });
         }
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
         self.list_node(&node, tenant, acknowledged, news);
@@ -399,6 +407,7 @@ impl Cluster {
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
+        self.log_age.trust(node);
         let report = report.filter(|_| proof != Proof::Watchdog);
         self.follow_fencing(node, target, report, &phase);
         if self.note_sender(node, report, news) {

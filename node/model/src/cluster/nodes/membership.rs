@@ -36,7 +36,7 @@ impl Cluster {
         }
         self.lives.get(node).is_some_and(|life| {
             life.phase == Phase::Up
-                || (life.phase.may_run_services() || self.may_receive(node))
+                || (self.may_run_services(node) || self.may_receive(node))
                     && !status::is_remote_state(&self.cib, node)
         })
     }

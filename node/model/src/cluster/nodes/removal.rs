@@ -220,6 +220,7 @@ impl Cluster {
         self.forget_claims_of(node);
         self.nodes.remove(node);
         self.lives.remove(node);
+        self.log_age.trust(node);
         self.latest_services.remove(node);
         self.joined_after.remove(node);
         self.fencing_failures.remove(node);

@@ -113,6 +113,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         self.planned = number;
+        self.log_age.settle();
         self.withdraw_unsent_claims(
             &carried.iter().filter_map(|it| Some(it.running?.key)).collect(),
         );

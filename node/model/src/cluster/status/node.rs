@@ -16,6 +16,9 @@ const LEFT_IN_ORDER: &str = "lockstep-left-in-order";
 /// The attribute of a remote node's state which says that its connection was deleted, and has not been stopped yet.
 const DELETED: &str = "lockstep-connection-deleted";
 
+/// The `crm-debug-origin` of a node that was not seen since a start after which the log may be old.
+const UNSEEN: &str = "node_unseen";
+
 /// Every `node_state`, with the name of its node.
 pub(in crate::cluster) fn states(cib: &Document) -> impl Iterator<Item = (&str, ElementId)> {
     places::node_states(cib).filter_map(|state| Some((cib.attr_by(state, names::UNAME)?, state)))
@@ -211,6 +214,24 @@ pub(in crate::cluster) fn mark_departure(cib: &mut Document, name: &str) {
     if let Some(state) = find_state(cib, name) {
         cib.set_attr(state, LEFT_IN_ORDER, "true");
     }
+}
+
+/// Shows an absent node as lost, whatever is known about its departure.
+pub(in crate::cluster) fn doubt_departure(cib: &mut Document, name: &str) {
+    let Some(id) = node_id(cib, name) else { return };
+    node_is_gone(cib, &id, name, false);
+    let state = node_state(cib, &id, name);
+    cib.set_attr(state, "expected", "member");
+    cib.set_attr(state, "crm-debug-origin", UNSEEN);
+    if let Some(left) = cib.find_name(LEFT_IN_ORDER) {
+        cib.remove_attr(state, left);
+    }
+}
+
+/// Whether a node only counts as lost because the log may be old.
+pub fn is_unseen(cib: &Document, name: &str) -> bool {
+    let origin = find_state(cib, name).and_then(|state| cib.attr(state, "crm-debug-origin"));
+    origin == Some(UNSEEN) && is_expected(cib, name)
 }
 
 /// Whether a node has left in order, and has not joined since.

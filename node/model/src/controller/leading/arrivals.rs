@@ -15,7 +15,7 @@ use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::life::{Phase, Refusal};
 use crate::cluster::plans::action::is_on;
 use crate::controller::{Controller, Effect, Joined, Peer, own_tenure, tell};
-use crate::orders::tenure::Dismissal;
+use crate::orders::tenure::{Dismissal, Services};
 use crate::orders::{FromExecutor, OrderKey, ToExecutor};
 
 #[derive(Debug, Default)]
@@ -104,11 +104,11 @@ impl Controller {
                 if !matches!(stage, Some(Stage::Refused { .. })) {
                     leading.keep_waiting(node, Stage::Refused { since_ms: now.monotonic_ms });
                 }
-                let why =
-                    dismissal(&self.cluster, peer, refusal).filter(|_| leading.dismisses(node));
-                out.extend(why.map(|why| {
-                    tell(peer.connection, ToExecutor::Dismiss { term: self.term, why })
-                }));
+                let reasons = dismissal(&self.cluster, peer, refusal, leading.services_of(node));
+                if !reasons.is_empty() && leading.dismisses(node) {
+                    let dismiss = |why| ToExecutor::Dismiss { term: self.term, why };
+                    out.extend(reasons.into_iter().map(|why| tell(peer.connection, dismiss(why))));
+                }
                 continue;
             }
             let mut fencers = self.late_effects.fencers(node, now);
@@ -189,23 +189,36 @@ fn has_outlived_fencing(cluster: &Cluster, peer: &Peer) -> bool {
             .is_some_and(|life| life.phase == Phase::Fenced && life.tenant.process != *incarnation)
 }
 
-/// What to tell an executor that is refused.
-fn dismissal(cluster: &Cluster, peer: &Peer, refusal: Refusal) -> Option<Dismissal> {
+/// What to tell an executor that is refused, in this order. It may not have named its services yet.
+fn dismissal(
+    cluster: &Cluster,
+    peer: &Peer,
+    refusal: Refusal,
+    services: Option<&Services>,
+) -> Vec<Dismissal> {
     let node = &peer.executor.node;
-    let life = cluster.life(node).filter(|_| peer.tenure.is_some())?;
+    let Some(life) = cluster.life(node).filter(|_| peer.tenure.is_some()) else {
+        return Vec::new();
+    };
     // No controller runs on a remote node, and the cluster connects to it again after its fencing.
     let has_lived_through =
         life.tenant.process == peer.executor.incarnation && !cluster.is_remote(node);
     let number = life.tenant.tenure.map_or(0, |tenure| tenure.number);
     match (refusal, &life.phase) {
         (Refusal::Ended, Phase::Fenced | Phase::Parked(_)) if has_lived_through => {
-            Some(Dismissal::Fenced(own_tenure::reaction(cluster)))
+            let fenced = Dismissal::Fenced(own_tenure::reaction(cluster));
+            match services.map(Services::is_empty) {
+                _ if !own_tenure::stops_before_ending(cluster, node) => vec![fenced],
+                Some(true) => vec![fenced],
+                Some(false) => vec![Dismissal::StopServices, fenced],
+                None => Vec::new(),
+            }
         }
         (Refusal::Ended, Phase::Fenced) | (Refusal::HasServices, _) => {
-            Some(Dismissal::StopServices)
+            vec![Dismissal::StopServices]
         }
-        (Refusal::Ended | Refusal::Outdated, _) => Some(Dismissal::Outdated { number }),
-        (Refusal::NameIsTaken | Refusal::Late | Refusal::IsUp, _) => None,
+        (Refusal::Ended | Refusal::Outdated, _) => vec![Dismissal::Outdated { number }],
+        (Refusal::NameIsTaken | Refusal::Late | Refusal::IsUp, _) => Vec::new(),
     }
 }
 

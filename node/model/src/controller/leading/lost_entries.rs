@@ -47,6 +47,11 @@ impl Leading {
 }
 
 impl Controller {
+    /// The nodes that have left according to a log that may be old. A leader votes, even before its shell says so.
+    pub(super) fn doubtful_absences(&self) -> Vec<&str> {
+        self.cluster.doubtful_absences(self.voting_nodes.iter().chain(&self.own.node))
+    }
+
     /// A node on which lost plans may have started services.
     pub(super) fn node_ahead(&self, leading: &Leading, now: Moment) -> Option<&str> {
         let is_new = now.monotonic_ms < leading.since_ms.saturating_add(JOINS_WITHIN_MS);

@@ -133,6 +133,7 @@ impl Controller {
             && self.knows_all_orders(leading)
             && self.node_ahead(leading, now).is_none()
             && !self.is_joining(now)
+            && self.doubtful_absences().is_empty()
             && now.monotonic_ms >= leading.changed_at_ms.saturating_add(delay_ms())
     }
 

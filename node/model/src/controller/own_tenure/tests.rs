@@ -120,16 +120,35 @@ fn a_restart_of_the_executor_changes_nothing() {
     assert_eq!(operations.find(|it| it.starts_with("start") || it.starts_with("stop")), None);
 }
 
-#[test]
-fn a_fenced_machine_ends_and_stops_its_services_before_it_joins_again() {
+/// n1 has lived through a fencing, and has just reached the leader again.
+fn outlived(option: &str) -> Sim {
     let mut sim = running();
+    configure(&mut sim, &cib(option, DEVICE));
     sim.disconnect(|at, node| at != 0 && node == "n1");
     sim.run(2_000);
     sim.commit(sim.leading().cluster().confirmation("n1".into()));
-    assert_eq!(sim.controller(0).halt(), Some(Halt::Fenced(Reaction::Stop)));
     sim.connect(2, "n1");
+    sim
+}
+
+#[test]
+fn a_machine_that_counts_as_off_stops_its_services_before_it_ends() {
+    let mut sim = outlived("");
+    assert_eq!((sim.controller(0).halt(), sim.end_of_tenure(0)), (None, None));
     sim.run(2_000);
     assert_eq!(sim.end_of_tenure(0), Some(End::Fenced(Reaction::Stop)));
+    assert!(matches!(hosts(&sim)[..], ["n2" | "n3"]));
+    sim.run(5_000);
+    assert_eq!(sim.controller(0).halt(), Some(Halt::Fenced(Reaction::Stop)));
+}
+
+#[test]
+fn a_fenced_machine_that_has_ended_at_once_stops_its_services_before_it_joins_again() {
+    let mut sim = outlived(r#"<nvpair id="r" name="fencing-reaction" value="panic"/>"#);
+    assert_eq!(sim.controller(0).halt(), Some(Halt::Fenced(Reaction::Panic)));
+    sim.run(2_000);
+    assert_eq!(sim.end_of_tenure(0), Some(End::Fenced(Reaction::Panic)));
+    assert!(hosts(&sim).contains(&"n1"));
     sim.start_controller(0);
     sim.run_executor(0);
     sim.run(2_000);

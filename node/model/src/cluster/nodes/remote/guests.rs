@@ -49,7 +49,7 @@ impl Cluster {
         names
     }
 
-    pub(in crate::cluster) fn is_guest(&self, node: &str) -> bool {
+    pub(crate) fn is_guest(&self, node: &str) -> bool {
         self.derived.machines.contains_key(node)
     }
 

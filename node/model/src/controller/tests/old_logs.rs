@@ -1,0 +1,94 @@
+//! Nodes that have left, according to a log that may be old.
+
+use super::*;
+use crate::cluster::command::NodeNews;
+
+/// Longer than a starting cluster waits for a node, in milliseconds.
+const JOIN_WAIT_MS: u64 = 22_000;
+
+/// `db` runs on n1, n3 has left in order, and every fencing fails.
+fn without_n3(option: &str) -> Sim {
+    let mut sim = Sim::machines(3);
+    sim.codes.insert("fence power", 1);
+    let cib = format!(
+        r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration><crm_config>
+        <cluster_property_set id="o">{option}</cluster_property_set></crm_config>
+        <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
+        <resources><primitive id="power" class="stonith" type="fence_x"><instance_attributes id="i">
+        <nvpair id="l" name="pcmk_host_list" value="n1 n2 n3"/></instance_attributes></primitive>
+        <primitive id="db" class="ocf" provider="p" type="T"/></resources>
+        <constraints><rsc_location id="d" rsc="db" node="n1" score="100"/></constraints></configuration></cib>"#
+    );
+    sim.commit(Command::ReplaceConfig { expected: None, cib: cib.into() });
+    sim.run(4_000);
+    sim.stop_machine(2);
+    sim.run(8_000);
+    assert!(runs_db(&sim) && !sim.leading().cluster().may_run_services("n3"));
+    sim
+}
+
+fn runs_db(sim: &Sim) -> bool {
+    sim.services.iter().any(|(_, service)| service == "db")
+}
+
+fn reboot(sim: &mut Sim, machines: &[usize]) {
+    sim.cut_power(machines);
+    machines.iter().for_each(|at| sim.boot_machine(*at));
+    sim.run(2_000);
+}
+
+fn has_tried_fencing(sim: &Sim) -> bool {
+    sim.leading().cluster().fencings().iter().any(|it| it.target == "n3" && !it.succeeded)
+}
+
+#[test]
+fn nothing_starts_after_a_boot_of_all_voters_until_each_absent_node_is_fenced() {
+    let mut sim = without_n3("");
+    reboot(&mut sim, &[0, 1]);
+    assert!(sim.leading().awaited_nodes(sim.now()).keys().eq(["n3"]));
+    sim.run(JOIN_WAIT_MS);
+    assert!(has_tried_fencing(&sim) && !runs_db(&sim));
+    assert!(status::is_unseen(sim.leading().cluster().cib(), "n3"));
+    sim.codes.remove("fence power");
+    sim.run(70_000);
+    assert!(sim.fenced == ["n3"] && runs_db(&sim));
+}
+
+#[test]
+fn a_node_that_joins_or_is_confirmed_ends_the_wait_at_any_time() {
+    for (after_ms, joins) in [(0, true), (0, false), (JOIN_WAIT_MS, true), (JOIN_WAIT_MS, false)] {
+        let mut sim = without_n3("");
+        reboot(&mut sim, &[0, 1]);
+        sim.run(after_ms);
+        if joins {
+            sim.boot_machine(2);
+        } else {
+            sim.commit(sim.leading().cluster().confirmation("n3".into()));
+        }
+        sim.run(4_000);
+        assert!(runs_db(&sim), "after {after_ms} ms, joins: {joins}");
+        assert_eq!(has_tried_fencing(&sim), after_ms > 0);
+        assert_eq!(sim.leading().cluster().contradiction(), None);
+    }
+}
+
+#[test]
+fn an_absence_is_trusted_beside_a_voter_that_has_not_booted_and_without_startup_fencing() {
+    let off = r#"<nvpair id="s" name="startup-fencing" value="false"/>"#;
+    for (option, machines) in [("", &[0][..]), ("", &[1]), (off, &[0, 1])] {
+        let mut sim = without_n3(option);
+        reboot(&mut sim, machines);
+        sim.run(4_000);
+        assert!(runs_db(&sim), "{option} {machines:?}");
+        sim.run(JOIN_WAIT_MS);
+        assert!(!has_tried_fencing(&sim), "{option} {machines:?}");
+    }
+}
+
+#[test]
+fn a_take_over_by_force_ends_the_trust_without_a_boot() {
+    let mut sim = without_n3("");
+    sim.commit(Command::Life { node: "n2".into(), news: NodeNews::WentOnByForce });
+    sim.run(JOIN_WAIT_MS);
+    assert!(has_tried_fencing(&sim));
+}
