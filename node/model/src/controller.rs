@@ -581,7 +581,7 @@ impl Controller {
                 return Ok(out);
             }
             Input::TakeOver(answer) => self.hear_of_take_over(now, answer, &mut out),
-            Input::ByHand(said) => self.hear_operator(now, said, &mut out),
+            Input::ByHand(said) => self.hear_operator(now, said),
             Input::TenureEnded(end) => self.own_tenure_ended(now, end),
             Input::Leave { node } => self.begin_departure(&node, now),
             Input::Answering { nodes } => return Ok(self.look_around(now, nodes)),

@@ -249,7 +249,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "runbooks/snapshots.rs",
         "guarded_machines",
     ),
-    ("So are remote nodes, and all machines without fencing.", Limit, "runbooks/snapshots.rs", "is_remote"),
+    (
+        "So are remote nodes, and all machines without fencing.",
+        Limit,
+        "runbooks/snapshots.rs",
+        "is_remote",
+    ),
     (
         "Only the disks of all controllers are put back, to one moment with the same members. No memory is.",
         Gap,

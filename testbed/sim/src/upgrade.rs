@@ -17,7 +17,7 @@ use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::command::{Command, VERSION};
+use lockstep_model::cluster::command::{Command, NodeNews, VERSION};
 use lockstep_model::cluster::levels::versions::TooEarly;
 use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_model::cluster::plans::prospects::Prospects;
@@ -115,6 +115,11 @@ impl World {
             _ => self.summary.upgrades += 1,
         }
         self.restart_controller(machine);
+        if self.bug == Some(Bug::IgnoreLevel) {
+            // No operator's command needs the newest version.
+            let node = self.machines[machine].name.clone();
+            self.submit_soon(Command::Life { node, news: NodeNews::Unseen { process: 0 } });
+        }
     }
 
     /// Upgrades the remaining controllers; those that ran are started again.
@@ -139,14 +144,6 @@ impl World {
     pub(super) fn with_version(&self, machine: MachineId, core: Controller) -> Controller {
         let program = self.machines[machine].program;
         match self.upgrade {
-            // No command here needs the newest version, so for this bug the older program is even older.
-            Some(_) if self.bug == Some(Bug::IgnoreLevel) => core.of_versions(
-                1,
-                match program {
-                    Program::Older => 1,
-                    Program::Newer => VERSION,
-                },
-            ),
             Some(_) => core.of_versions(FOUNDED, program.knows()),
             None => core,
         }

@@ -11,10 +11,9 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::{Controller, Effect, propose, tell};
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::remote::{LEAVING, outcome_of};
 use crate::cluster::plans::action::{interval_ms, is_on_connection, meta};
-use crate::cluster::{Cluster, attributes};
+use crate::cluster::attributes;
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, ToExecutor};
 
 #[cfg(test)]
@@ -40,12 +39,9 @@ impl Pending {
 }
 
 /// Whether an action concerns a connection, and not an agent.
-pub(super) fn is_about_one(action: &GraphAction, cluster: &Cluster) -> bool {
+pub(super) fn is_about_one(action: &GraphAction) -> bool {
     let for_agent = !matches!(action.to_task(), Task::Cancel | Task::Delete | Task::LrmDelete);
-    is_on_connection(action)
-        && action.kind == GraphActionKind::Resource
-        && for_agent
-        && Feature::Connections.is_in(cluster.versions().level())
+    is_on_connection(action) && action.kind == GraphActionKind::Resource && for_agent
 }
 
 impl Controller {
@@ -128,7 +124,7 @@ impl Controller {
         let transition = self.cluster.transition();
         transition.into_iter().flat_map(|transition| {
             let actions = transition.due_elsewhere().map(|at| (at, transition.action(at)));
-            let about = actions.filter(|(_, action)| is_about_one(action, &self.cluster));
+            let about = actions.filter(|(_, action)| is_about_one(action));
             about.filter_map(|(at, action)| {
                 Some((transition.order_of(at), action, action.primitive.as_ref()?.id.as_str()))
             })

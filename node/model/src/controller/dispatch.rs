@@ -84,7 +84,7 @@ impl Dispatch<'_> {
         let (action, key) = (transition.action(synapse), transition.order_of(synapse));
         is_own(action)
             || transition.inherited(synapse).is_some()
-            || connections::is_about_one(action, self.cluster)
+            || connections::is_about_one(action)
             || leading.open_orders.contains_key(&key)
             || leading.resets.contains_key(&key)
     }

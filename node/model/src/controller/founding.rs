@@ -1,6 +1,7 @@
-//! Has a new group begin at this program's level.
+//! Brings a group to a level at which its leader manages services.
 //!
-//! Otherwise the level would only rise after every voter has started once, which may take days.
+//! A new group begins at the level of its first majority. Otherwise the level would only rise after every voter has
+//! started once, which may take days. A group with the data of an early release rises when all voters are upgraded.
 
 #[cfg(test)]
 mod tests;
@@ -9,42 +10,28 @@ use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, is_report_due, propose};
 use crate::cluster::command::Command;
-use crate::cluster::levels::feature::Feature;
-use crate::cluster::levels::versions;
-
-/// Time for a majority to announce its versions, in milliseconds. Controllers of the first release announce none.
-const ANNOUNCED_WITHIN_MS: u64 = 30_000;
+use crate::cluster::levels::versions::OLDEST_RUNNING;
 
 impl Controller {
-    /// As a leader that has read the whole log, raises the level of a new group. Returns whether it has to wait for that.
-    pub(super) fn is_founding(&mut self, now: Moment, out: &mut Vec<Effect>) -> bool {
-        let level = self.version;
-        let is_new = Feature::HasLives.is_in(level) && self.cluster.is_new();
-        let will_announce = is_new && self.majority_reports(level, now);
-        let Some(leading) = self.leading.as_mut().filter(|_| is_new) else {
-            return false;
-        };
-        match self.cluster.versions().may_be_founded_at(level) {
-            None => {
-                will_announce
-                    || now.monotonic_ms < leading.since_ms.saturating_add(ANNOUNCED_WITHIN_MS)
-            }
-            Some(false) => false,
-            Some(true) => {
-                if is_report_due(&mut leading.founded_ms, now) {
-                    out.push(propose(now, Command::Found { level }));
-                }
-                true
-            }
+    /// As a leader that has read the whole log, raises the level of a new group. Returns whether the level is too low.
+    pub(super) fn awaits_level(&mut self, now: Moment, out: &mut Vec<Effect>) -> bool {
+        let founding = self.cluster.versions().founding_level().filter(|_| self.cluster.is_new());
+        if let Some(level) = founding.filter(|level| *level >= OLDEST_RUNNING)
+            && let Some(leading) = &mut self.leading
+            && is_report_due(&mut leading.founded_ms, now)
+        {
+            out.push(propose(now, Command::Found { level }));
         }
+        self.cluster.versions().level() < OLDEST_RUNNING
     }
 
-    /// Whether most voters say outside of the log that they understand a level. Then only a fault delays their entries.
-    fn majority_reports(&self, level: u16, now: Moment) -> bool {
-        let versions = self.survey(now).versions;
-        let understanding =
-            self.voting_nodes.iter().filter(|node| versions.get(*node) >= Some(&level));
-        understanding.count() * 2 > self.voting_nodes.len()
-            && !versions::is_held(self.cluster.cib())
+    /// The group's level, if this leader manages no service because that is the level of an early release.
+    #[doc(hidden)]
+    pub fn retired_level(&self) -> Option<u16> {
+        let versions = self.cluster.versions();
+        let level =
+            if self.cluster.is_new() { versions.founding_level()? } else { versions.level() };
+        let has_read_log = self.leading.as_ref().is_some_and(|leading| leading.has_read_log);
+        (has_read_log && level < OLDEST_RUNNING).then_some(level)
     }
 }

@@ -102,7 +102,7 @@ pub(super) struct Leading {
     pub(super) has_read_log: bool,
     /// When the level of a new group was last proposed.
     pub(super) founded_ms: Option<u64>,
-    /// Whether it has read the log, and a new group has its level.
+    /// Whether it has read the log, and the group has a level at which it runs.
     pub(super) in_charge: bool,
     proposed_lead: bool,
     /// The next plan, if it has been proposed but not applied.
@@ -325,8 +325,7 @@ impl Leading {
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
-            Command::NodeUp { node, .. }
-            | Command::NodeLost { node, .. }
+            Command::NodeLost { node, .. }
             | Command::Life { node, news: NodeNews::Hello { .. } | NodeNews::Unseen { .. } } => {
                 if let Some(following) = self.nodes.get_mut(node) {
                     following.proposed_change = false;
@@ -342,8 +341,7 @@ impl Leading {
         match command {
             Command::Lead { .. } => self.proposed_lead = false,
             Command::Plan { .. } | Command::Overtake { .. } => self.proposed_plan = None,
-            Command::NodeUp { node, .. }
-            | Command::NodeLost { node, .. }
+            Command::NodeLost { node, .. }
             | Command::Life {
                 node,
                 news:
@@ -515,7 +513,7 @@ impl Controller {
             let message = ToExecutor::Acknowledge { upto: applied };
             out.push(tell(peer.connection, message));
             let is_open = leading.open_orders.get(&report.key).is_some_and(|it| it.node == node);
-            if is_open && !report.repeated && self.cluster.has_lives() {
+            if is_open && !report.repeated {
                 let news = NodeNews::Misnumbered { process: peer.executor.incarnation, report };
                 out.push(propose(now, Command::Life { node: node.to_owned(), news }));
             }
@@ -529,7 +527,7 @@ impl Controller {
     /// Does everything that a leader can do now.
     pub(super) fn lead(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
         let is_due = self.leading.as_ref().is_some_and(|it| it.has_read_log && !it.in_charge);
-        let takes_charge = is_due && !self.is_founding(now, out);
+        let takes_charge = is_due && !self.awaits_level(now, out);
         let Some(leading) = &mut self.leading else {
             return;
         };
@@ -722,22 +720,17 @@ fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
 
 /// The command that lets an executor join, if the log lacks it. An executor with a tenure names its services first.
 fn arrival(cluster: &Cluster, peer: &Peer, following: &Following) -> Option<Command> {
+    let (Joined { node, acknowledged, .. }, tenant) = (&peer.executor, peer.tenant());
     let services = following.services.as_ref();
-    let Joined { node, journal, incarnation, acknowledged } = &peer.executor;
-    let (tenant, has_lives) = (peer.tenant(), cluster.has_lives());
     let is_known = knows(cluster, &peer.executor)
-        && (!has_lives || cluster.life(node).is_some_and(|life| life.tenant == tenant));
+        && cluster.life(node).is_some_and(|life| life.tenant == tenant);
     if is_known || cluster.is_removed(node) || peer.tenure.is_some() && services.is_none() {
         return None;
     }
-    let (node, acknowledged) = (node.clone(), *acknowledged);
-    Some(if has_lives {
-        let forgotten = following.has_forgotten.then(|| cluster.known_services(&node));
-        let services = forgotten.into_iter().chain(services.cloned()).flatten().collect();
-        Command::Life { node, news: NodeNews::Hello { tenant, acknowledged, services } }
-    } else {
-        Command::NodeUp { node, journal: *journal, incarnation: *incarnation, acknowledged }
-    })
+    let forgotten = following.has_forgotten.then(|| cluster.known_services(node));
+    let services = forgotten.into_iter().chain(services.cloned()).flatten().collect();
+    let news = NodeNews::Hello { tenant, acknowledged: *acknowledged, services };
+    Some(Command::Life { node: node.clone(), news })
 }
 
 /// Time that a node has to connect to a controller that has started and never saw it. While the cluster is at work

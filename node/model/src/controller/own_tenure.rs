@@ -212,7 +212,7 @@ impl Controller {
         let (Some(node), Some(Host { machine, .. })) = (&self.own.node, self.own.host) else {
             return;
         };
-        let is_current = self.cluster.has_lives() && self.own.is_caught_up;
+        let is_current = self.own.is_caught_up;
         let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
         let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };
         if tenant.relation_to(&life.tenant) != Relation::Unknown {
@@ -233,8 +233,7 @@ impl Controller {
 
     /// Keeps the log up to date about the unmanaged services here, while the cluster relies on this node's watchdog.
     pub(super) fn announce_spared(&mut self, now: Moment, out: &mut Vec<Effect>) {
-        let may_announce =
-            self.cluster.has_lives() && self.own.is_caught_up && self.own.sign_off.is_none();
+        let may_announce = self.own.is_caught_up && self.own.sign_off.is_none();
         let Some(node) =
             self.own_node.as_deref().filter(|node| may_announce && self.has_joined(node))
         else {

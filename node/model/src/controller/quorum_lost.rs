@@ -257,8 +257,7 @@ impl Controller {
         let goal = self.goal();
         let has_joined = self.own_node.as_ref().is_some_and(|node| self.has_joined(node));
         let own = self.own_node.as_ref().and_then(|node| self.peers.get(node));
-        let knows_migrations =
-            self.cluster.has_lives() && own.is_some_and(|own| own.tenure.is_some());
+        let knows_migrations = own.is_some_and(|own| own.tenure.is_some());
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
         };

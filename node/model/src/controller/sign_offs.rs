@@ -7,7 +7,6 @@ use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
-use crate::cluster::life::Phase;
 use crate::orders::ConnectionId;
 use crate::orders::tenure::SignOff;
 
@@ -69,18 +68,8 @@ impl Controller {
 
     /// The command for a node's sign-off, if the log lacks it.
     pub(super) fn sign_off_command(&self, node: &str) -> Option<Command> {
-        let (sign_off, life) = (self.missing_sign_off(node)?, self.cluster.life(node)?);
-        let node = node.to_owned();
-        if self.cluster.has_lives() {
-            return Some(Command::Life { node, news: NodeNews::SignOff(sign_off.clone()) });
-        }
-        // Earlier levels believe the history.
-        let is_possible = life.phase == Phase::Up && sign_off.stopped.is_empty();
-        is_possible.then_some(Command::NodeLost {
-            node,
-            incarnation: sign_off.tenant.process,
-            clean: true,
-        })
+        let news = NodeNews::SignOff(self.missing_sign_off(node)?.clone());
+        Some(Command::Life { node: node.to_owned(), news })
     }
 
     pub(super) fn propose_sign_offs(&mut self, now: Moment, out: &mut Vec<Effect>) {

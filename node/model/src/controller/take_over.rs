@@ -21,7 +21,6 @@ use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::fencing::records::CONFIRMED;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{self, is_on, parameter};
 use crate::cluster::{digest_of, status};
 use crate::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
@@ -278,11 +277,8 @@ impl Controller {
         let Some(lost) = &self.quorum_lost else {
             return false;
         };
-        if !Feature::TakesOver.is_in(self.cluster.versions().level()) || self.cluster.planned() == 0
+        if self.cluster.planned() == 0 || self.has_half_left_in_order() || self.may_await_disks(now)
         {
-            return false;
-        }
-        if self.has_half_left_in_order() || self.may_await_disks(now) {
             return false;
         }
         let lost_for_ms = now.monotonic_ms.saturating_sub(lost.waits_since_ms);

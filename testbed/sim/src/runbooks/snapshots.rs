@@ -1,6 +1,7 @@
 //! Puts the disks of all controllers back to a snapshot, while the workers run on.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use lockstep_consensus::types::Members;
 use lockstep_daemon::host::executor::tenancy::Tenancy;
@@ -21,7 +22,7 @@ pub(super) struct Snapshot {
     disks: Vec<(Disk, Disk, Option<Tenancy>)>,
     index: u64,
     plan: u64,
-    members: Members,
+    members: Arc<Members>,
     guarded: BTreeSet<MachineId>,
 }
 
@@ -63,7 +64,7 @@ impl World {
             disks: disks.collect(),
             index: cluster.index(),
             plan: cluster.planned(),
-            members: own.group.members().clone(),
+            members: own.group.members(),
             guarded,
         });
         note!(self, "the disks of all controllers get a snapshot");
@@ -76,7 +77,7 @@ impl World {
             return;
         };
         let leader = self.leader().and_then(|at| self.machines[at].controller.as_ref());
-        let has_same_members = leader.is_some_and(|it| *it.group.members() == snapshot.members);
+        let has_same_members = leader.is_some_and(|it| it.group.members() == snapshot.members);
         if !has_same_members || !self.configuration.removed.is_empty() {
             return;
         }

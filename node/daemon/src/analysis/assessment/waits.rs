@@ -13,7 +13,8 @@ use crate::analysis::problems::{Problem, duration, repeated};
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
 const SHOWN: usize = 3;
 
-pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
+/// `others` are the problems that the CIB shows.
+pub(super) fn problems(known: &Knowledge, starting: &[String], others: &[Problem]) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
     let migrations = known.facts.iter().flat_map(|facts| {
         facts.migrations.iter().map(|(resource, node)| {
@@ -22,9 +23,8 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
             Problem { affects: waiting.cloned().collect(), ..unfinished_migration(resource, node) }
         })
     });
-    let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
-    hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
-    let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
+    let hold_ups = passing_hold_ups(&known.facts, others);
+    let hold_ups = hold_ups.iter().take(SHOWN).map(held_up);
     let unready = known.facts.iter().flat_map(|facts| &facts.unready);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
@@ -32,6 +32,22 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
         .chain(migrations)
         .chain(hold_ups)
         .collect()
+}
+
+/// The waits that end with their running actions, the most urgent first. A service that the problem of a node keeps down
+/// would only wait for the same action in the next plan.
+fn passing_hold_ups(facts: &[OwnFacts], others: &[Problem]) -> Vec<HoldUp> {
+    let lasting = others.iter().filter(|problem| problem.cause.is_some());
+    let kept_down = BTreeSet::from_iter(lasting.flat_map(|problem| &problem.affects));
+    let passing = facts.iter().flat_map(|facts| &facts.hold_ups).filter_map(|hold_up| {
+        let free = hold_up.waiting.iter().filter(|name| !kept_down.contains(name));
+        let waiting = Vec::from_iter(free.cloned());
+        (hold_up.waiting.is_empty() || !waiting.is_empty())
+            .then(|| HoldUp { waiting, ..hold_up.clone() })
+    });
+    let mut passing = Vec::from_iter(passing);
+    passing.sort_by_key(|hold_up| !hold_up.delays_recovery);
+    passing
 }
 
 /// The services that run nowhere, and whose start waits for the end of another instance.
@@ -195,6 +211,25 @@ mod tests {
             (problem.text.as_str(), problem.affects),
             (text, vec!["db".into(), "web".into()])
         );
+    }
+
+    #[test]
+    fn no_operator_is_told_to_wait_for_a_service_that_an_unfenced_node_keeps_down() {
+        let hold_up = |waiting: &[&str]| HoldUp {
+            action: "the notification of db on n1".to_owned(),
+            waiting: waiting.iter().map(|name| (*name).to_owned()).collect(),
+            delays_recovery: true,
+            left_s: Some(16),
+        };
+        let hold_ups = vec![hold_up(&["db"]), hold_up(&["db", "web"]), hold_up(&[])];
+        let unfenced = Problem {
+            affects: vec!["db".into()],
+            cause: Some("n2 is not fenced".into()),
+            ..Problem::new(Severity::Error, "n2 may still run services")
+        };
+        let passing =
+            passing_hold_ups(&[OwnFacts { hold_ups, ..OwnFacts::default() }], &[unfenced]);
+        assert_eq!(passing, [hold_up(&["web"]), hold_up(&[])]);
     }
 
     #[test]

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_base::text::listed;
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::ResourceId;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
+use lockstep_model::cluster::status;
 use lockstep_model::edit::place::Placed;
 use lockstep_model::edit::{self, constrain};
 
@@ -64,15 +66,34 @@ fn own_or_default<'c>(cib: &'c Document, resource: ElementId, name: &str) -> Opt
 /// A resource that the cluster does not manage. If it does not run, it stays so.
 fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
     let found = seen.explainer.find_resource(id).ok();
-    let parts = found.into_iter().flat_map(|found| down::parts(seen, found));
-    let affects: Vec<String> = left_down(seen, parts).into_iter().collect();
+    let parts = || found.into_iter().flat_map(|found| down::parts(seen, found));
+    let affects: Vec<String> = left_down(seen, parts()).into_iter().collect();
     let text = format!("{id} {state}");
     let problem = if affects.is_empty() {
         Problem::new(Severity::Notice, text).because("nothing is done with it")
     } else {
         Problem::new(Severity::Warning, format!("{text}, and does not run"))
     };
-    Problem { affects, ..problem.of(id) }
+    warn_of_fencing(seen, Problem { affects, ..problem.of(id) }, parts())
+}
+
+/// Adds the step that has to come before the cluster manages these resources again. It would fence each node that has
+/// left with one of them running.
+fn warn_of_fencing(
+    seen: &Seen<'_>,
+    problem: Problem,
+    resources: impl Iterator<Item = ResourceId>,
+) -> Problem {
+    let state = &seen.cluster.state;
+    let hosts = resources.flat_map(|id| &state.resource_states[id].active_on);
+    let hosts = BTreeSet::from_iter(hosts.map(|host| state.nodes[*host].name.clone()));
+    let has_left = |node: &String| status::has_left_in_order(seen.cib, node);
+    let left = Vec::from_iter(hosts.into_iter().filter(has_left));
+    if left.is_empty() || !seen.cluster.config.options.fencing_enabled {
+        return problem;
+    }
+    let nodes = listed(&left);
+    problem.advised(format!("first start Lockstep on {nodes}, or this has {nodes} fenced:"))
 }
 
 /// The primitives among these resources that should run, and are known to run nowhere.
@@ -166,7 +187,10 @@ fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
             } else {
                 left_down(seen, all()).into_iter().collect()
             };
-            let problem = Problem { affects, ..problem };
+            let mut problem = Problem { affects, ..problem };
+            if name == "maintenance-mode" {
+                problem = warn_of_fencing(seen, problem, all());
+            }
             found.push(problem.helped_by(format!("lockstep option unset {name}")));
         }
     }

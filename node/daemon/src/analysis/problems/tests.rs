@@ -590,6 +590,11 @@ fn a_service_on_a_node_that_is_shut_down_is_a_warning_except_in_maintenance() {
         };
         let found = told.problems(&[]).into_iter().find(|it| it.headline() == "n2 is shut down");
         assert_eq!(found.map(|it| it.severity), Some(expected), "{maintenance} {task}");
+        // The notice of the unmanaged service, and the warning of the maintenance.
+        let warning = "→ first start Lockstep on n2, or this has n2 fenced: lockstep ";
+        let warned = told.lines(&[]).iter().filter(|line| line.contains(warning)).count();
+        let expected = if task == "start" { 1 + usize::from(maintenance == "true") } else { 0 };
+        assert_eq!(warned, expected, "{maintenance} {task}");
     }
 }
 

@@ -30,6 +30,10 @@ use crate::cluster::status;
 /// The level of an empty log: the commands of the first release. The first leader raises it by [`Command::Found`].
 pub const FIRST: u16 = 2;
 
+/// The lowest level at which a leader manages services. Logs of lower levels are only replayed.
+#[doc(hidden)]
+pub const OLDEST_RUNNING: u16 = 6;
+
 /// Whether an operator holds the level. That is an option, because older controllers have to replicate it. The level
 /// never falls, so a mistyped value holds it, too.
 #[doc(hidden)]
@@ -143,14 +147,10 @@ impl Versions {
         self.rise()
     }
 
-    /// Whether a new group may begin at this level: a majority understands it, and no voter is known not to. `None`
-    /// while too few voters have announced their versions.
-    pub(crate) fn may_be_founded_at(&self, level: u16) -> Option<bool> {
-        let said = || self.voters.iter().filter_map(|id| self.said.get(id));
-        if said().any(|version| *version < level) {
-            return Some(false);
-        }
-        (said().count() * 2 > self.voters.len()).then_some(true)
+    /// The level at which a new group may begin: the lowest announced version, once a majority has announced one.
+    pub(crate) fn founding_level(&self) -> Option<u16> {
+        let said = || self.voters.iter().filter_map(|id| self.said.get(id).copied());
+        said().min().filter(|_| said().count() * 2 > self.voters.len())
     }
 
     /// Whether the group has voters, and is still at the level of its empty log.

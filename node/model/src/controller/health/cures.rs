@@ -10,7 +10,6 @@ use super::gateways::{NO_ANSWER, Ping, pings};
 use super::{CALM_MS, Disk, FRESH_MS, Health, MEMORY_MS, is_within};
 use crate::checks::{Finding, Subject, Verdict, findings};
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::unsteady::{IMPAIRED, UNSTEADY, impaired, marked};
 use crate::cluster::status::attributes;
@@ -84,7 +83,7 @@ impl Handicap {
         match self {
             Self { cannot_write: true, .. } => "its disk does not write",
             Self { is_unsteady: true, .. } => "it keeps dropping out",
-            Self { is_closed: true, .. } => "its port is closed",
+            Self { is_closed: true, .. } => "other controllers fail to connect to it",
             _ if self.unheard > better.unheard => "another controller hears more nodes",
             _ if self.narrow > better.narrow => "its large packets are lost",
             _ => "its disk has paused",
@@ -143,9 +142,8 @@ impl Controller {
 
     /// Marks a node whose trouble goes on, and removes each mark after some calm minutes.
     fn mark_unsteady(&mut self, now: Moment, unsteady: &BTreeSet<String>, out: &mut Vec<Effect>) {
-        let avoids = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level());
         let failing = self.failing_nodes(now);
-        let Some(leading) = self.leading.as_mut().filter(|_| avoids) else { return };
+        let Some(leading) = self.leading.as_mut().filter(|it| it.in_charge) else { return };
         let (cures, cluster) = (&mut leading.cures, &self.cluster);
         cures.unsteady_ms.retain(|_, at_ms| is_within(MEMORY_MS, *at_ms, now));
         cures.unsteady_ms.extend(unsteady.iter().map(|node| (node.clone(), now.monotonic_ms)));
@@ -172,8 +170,7 @@ impl Controller {
     /// Marks the nodes that should get no further services, for as long as that lasts.
     fn mark_impaired(&mut self, now: Moment, out: &mut Vec<Effect>) {
         // A mark that waits for the own disk would be out of date when it arrives.
-        let can_mark = Feature::AvoidsUnsteadyNodes.is_in(self.cluster.versions().level())
-            && self.observations.own.disk.can_write();
+        let can_mark = self.is_in_charge() && self.observations.own.disk.can_write();
         let Some(cures) = self.leading.as_mut().map(|leading| &mut leading.cures) else { return };
         if !can_mark || is_within(CALM_MS, cures.compared_ms, now) {
             return;

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Leading;
 use crate::cluster::command::{Command, Running};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, NodeRecord, status};
@@ -113,9 +112,7 @@ impl Controller {
                 && cluster.refusal_of(node, peer.tenant(), false).is_none()
         };
         let Some(leading) = &mut self.leading else { return false };
-        let is_awaited = cluster.wanted().is_some()
-            && cluster.has_lives()
-            && self.peers.iter().any(is_returning);
+        let is_awaited = cluster.wanted().is_some() && self.peers.iter().any(is_returning);
         let since_ms = leading.awaits_return_ms.unwrap_or(now.monotonic_ms);
         leading.awaits_return_ms = is_awaited.then_some(since_ms);
         is_awaited && now.monotonic_ms.saturating_sub(since_ms) < JOINS_WITHIN_MS
@@ -151,8 +148,7 @@ impl Controller {
         let synapses = present.map_or(0, |plan| plan.graph.synapses.len() as u64);
         let may_overtake = oldest_ms.is_none_or(|oldest_ms| oldest_ms >= BRIEF_ACTION_MS)
             && age_ms(leading.planned_at_ms) >= synapses / SYNAPSES_PER_MS
-            && spans.iter().all(|(key, _)| self.can_overtake(*key))
-            && Feature::Overtakes.is_in(self.cluster.versions().level());
+            && spans.iter().all(|(key, _)| self.can_overtake(*key));
         may_overtake.then(|| {
             let under_way = spans.into_iter().map(|(key, span)| running(key, span, now)).collect();
             Command::Overtake { transition, utc_offset, term: self.term, under_way }
@@ -161,8 +157,7 @@ impl Controller {
 
     /// Whether a plan can be made while this order is under way.
     pub(in crate::controller) fn can_overtake(&self, order: OrderKey) -> bool {
-        Feature::Overtakes.is_in(self.cluster.versions().level())
-            && self.cluster.can_carry(order)
+        self.cluster.can_carry(order)
             && !self.leading.as_ref().is_some_and(|leading| leading.cures.forgoes_overtaking)
     }
 

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
-use super::{Feature, Stage, TakeOver};
+use super::{Stage, TakeOver};
 use crate::cluster::command::Command;
 use crate::cluster::fencing::records::CONFIRMED;
-use crate::controller::{Controller, Effect};
+use crate::controller::Controller;
 
 /// Time for which an order to continue by force is valid, in milliseconds: after that, the command
 /// has stopped waiting.
@@ -69,27 +69,11 @@ impl TakeOver {
 
 impl Controller {
     /// Handles a confirmation. With a quorum, it becomes a command in the log instead.
-    pub(in crate::controller) fn hear_operator(
-        &mut self,
-        now: Moment,
-        said: ByHand,
-        out: &mut Vec<Effect>,
-    ) {
-        // A group that has lost its quorum while it was being founded has no level of its own yet.
-        let level = if self.cluster.is_new() && said == ByHand::GoOn {
-            self.version
-        } else {
-            self.cluster.versions().level()
-        };
+    pub(in crate::controller) fn hear_operator(&mut self, now: Moment, said: ByHand) {
         let Some(lost) = &mut self.quorum_lost else {
             return;
         };
         let take_over = &mut lost.take_over;
-        if !Feature::TakesOver.is_in(level) {
-            let reason =
-                "not all controllers were upgraded before: older ones do not support this".into();
-            return take_over.failed(now, reason, out);
-        }
         match said {
             ByHand::IsDown { node } => {
                 take_over.said.down.insert(node, now.monotonic_ms.saturating_add(CONFIRMATION_MS));

@@ -1,6 +1,6 @@
 //! What a controller without a quorum needs in order to continue.
 
-use super::{Feature, Stage};
+use super::Stage;
 use crate::controller::Controller;
 
 /// How a controller without a quorum can get one.
@@ -18,8 +18,7 @@ pub enum Outlook {
 impl Controller {
     /// The outlook of a controller that has lost its quorum, if its voters have halves.
     pub fn outlook(&self) -> Outlook {
-        if !Feature::TakesOver.is_in(self.cluster.versions().level()) || self.cluster.planned() == 0
-        {
+        if self.cluster.planned() == 0 {
             return Outlook::NeedsOthers;
         }
         let Some(take_over) = self.quorum_lost.as_ref().map(|lost| &lost.take_over) else {

@@ -32,13 +32,9 @@ fn cib(options: &str, agent: &str) -> String {
 
 /// The controller of n1, which follows that of n2; both nodes are up, and there is a plan.
 fn follower(cib: &str) -> Sim {
-    follower_at_level(VERSION, cib)
-}
-
-fn follower_at_level(level: u16, cib: &str) -> Sim {
     let mut sim = Sim::follower(move |settings| {
         let settings = Settings { voters: 2, patience_ms: 10_000, ..settings };
-        Controller::new(settings, Arc::new(Engine)).of_versions(level, VERSION)
+        Controller::new(settings, Arc::new(Engine)).of_versions(VERSION, VERSION)
     });
     sim.commit(Command::ReplaceConfig { expected: None, cib: cib.into() });
     sim.commit_node_up("n1", 1, 1);
@@ -218,15 +214,6 @@ fn only_what_ends_the_others_processes_counts() {
         assert!(said.contains(why), "{said}");
         assert!(acts(&sim.pass_time(5_000)));
     }
-}
-
-#[test]
-fn nobody_takes_over_while_there_is_a_controller_that_does_not_know_it() {
-    let mut sim = follower_at_level(Feature::TakesOver.since() - 1, &cib("", "fence_ipmilan"));
-    lose_other(&mut sim);
-    let effects = sim.pass_time(10_000);
-    assert!(!effects.contains(&PREPARE));
-    assert!(acts(&effects));
 }
 
 /// The machine was fenced, and started again before a leader could record that.
