@@ -123,6 +123,9 @@ pub enum Bug {
     /// A preview does not know the actions under way.
     #[doc(hidden)]
     PreviewIgnoresActions,
+    /// Controllers with old disks believe that a node has stayed away.
+    #[doc(hidden)]
+    TrustOldLog,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -275,6 +278,11 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "preview-ignores-actions",
         "a preview ignores the actions under way",
     ),
+    (
+        Bug::TrustOldLog,
+        "trust-old-log",
+        "controllers with old disks believe that a node has stayed away",
+    ),
 ];
 
 impl Bug {
@@ -307,7 +315,7 @@ impl Bug {
                 setup.faults = Faults::Harmless
             }
             Self::LoseRefusals | Self::ForgetParameters => setup.faults = Faults::Aimed,
-            Self::SpareStoppedNode | Self::IgnoreBackup => {
+            Self::SpareStoppedNode | Self::IgnoreBackup | Self::TrustOldLog => {
                 setup =
                     Setup { size: setup.size, operator: Operator::Runbooks, ..Setup::default() };
             }

@@ -71,7 +71,7 @@ impl Checks {
     pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<bytes::Bytes> {
         self.commands.give_up_after(index);
         self.answers = None;
-        self.lives.index = index;
+        (self.lives.index, self.lives.is_rewound) = (index, true);
         self.orders.give_up_after(plan);
         self.log.give_up_after(index, plan)
     }

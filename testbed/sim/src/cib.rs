@@ -139,6 +139,8 @@ pub(super) struct Configuration {
     pub(super) has_reactions: bool,
     /// Whether a failed stop blocks its resource, instead of having its node fenced.
     pub(super) blocks_stops: bool,
+    /// Whether `startup-fencing` is off, for a planted bug.
+    pub(super) trusts_old_logs: bool,
     /// The only member that operators unmanage in a group, modulo its size. `None` stands for the whole group.
     pub(super) unmanaged_member: Option<usize>,
     /// The node that takes part through a connection resource.
@@ -188,6 +190,7 @@ impl Configuration {
             has_second_level: false,
             has_reactions: false,
             blocks_stops: false,
+            trusts_old_logs: false,
             unmanaged_member: None,
             remote: None,
             witness: None,

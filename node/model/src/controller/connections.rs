@@ -10,10 +10,10 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::{Controller, Effect, propose, tell};
+use crate::cluster::attributes;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::nodes::remote::{LEAVING, outcome_of};
 use crate::cluster::plans::action::{interval_ms, is_on_connection, meta};
-use crate::cluster::attributes;
 use crate::orders::{OrderKey, Outcome, ResultCode, Status, ToExecutor};
 
 #[cfg(test)]

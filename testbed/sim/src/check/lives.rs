@@ -21,6 +21,8 @@ pub(crate) struct LifeChecks {
     pub(super) index: u64,
     /// The ended tenures at that index: each with its last process, and its phase.
     ended: BTreeMap<MachineId, (u64, Phase)>,
+    /// Whether entries were lost since. The old log has ends of tenures that were true at their time, and are no news.
+    pub(super) is_rewound: bool,
     /// The journals and processes of executors whose sign-off a controller has taken in.
     heard: BTreeSet<(Process, u64, u64)>,
     /// In a given configuration: the machines that have been lost or due for a fencing since they last ran nothing.
@@ -44,11 +46,15 @@ impl World {
         let Some(controller) = &self.machines[by].controller else { return };
         self.checks.lives.index = index;
         let ended = self.machines.iter().enumerate().filter_map(|(machine, state)| {
-            let life =
-                controller.core.cluster().life(&state.name).filter(|life| !life.phase.is_open())?;
+            let cluster = controller.core.cluster();
+            let is_doubted = status::is_unseen(cluster.cib(), &state.name);
+            let life = cluster.life(&state.name).filter(|it| !it.phase.is_open() && !is_doubted)?;
             Some((machine, (life.tenant.process, life.phase.clone())))
         });
-        let before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
+        let mut before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
+        if std::mem::take(&mut self.checks.lives.is_rewound) {
+            before.extend(self.checks.lives.ended.clone());
+        }
         // The entry that ends the tenure of a removed node also deletes its life.
         let cluster = controller.core.cluster();
         for (at, state) in

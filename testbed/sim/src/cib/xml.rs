@@ -41,6 +41,9 @@ impl Configuration {
         if self.fences_storage {
             pairs(&mut xml, "o", &[("fencing-action", "off")]);
         }
+        if self.trusts_old_logs {
+            pairs(&mut xml, "o", &[("startup-fencing", "false")]);
+        }
         if self.watchdogs {
             pairs(&mut xml, "o", &[("fencing-watchdog-timeout", watchdog::WAIT)]);
         }

@@ -6,6 +6,7 @@ use lockstep_consensus::random::Random;
 
 use super::clocks::MachineClock;
 use super::{FOREVER_US, Machine};
+use crate::bugs::Bug;
 use crate::cases::Case;
 use crate::cib::Configuration;
 use crate::members::Membership;
@@ -97,6 +98,7 @@ impl Outline<'_> {
             configuration.take_case(case);
             return configuration;
         }
+        configuration.trusts_old_logs = self.simulation.bug == Some(Bug::TrustOldLog);
         let has_levels = variant == Some(Variant::Levels);
         configuration.has_second_level =
             has_levels && self.has("second_level", 0x2e7e_1000, SECOND_LEVEL);

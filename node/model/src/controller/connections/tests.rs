@@ -1,6 +1,7 @@
 //! Tests remote nodes and guests, with the real engine.
 
 mod cleanups;
+mod loops;
 mod migrations;
 
 use std::collections::BTreeSet;
