@@ -36,7 +36,9 @@ impl Cluster {
         }
         self.lives.get(node).is_some_and(|life| {
             life.phase == Phase::Up
-                || (self.may_run_services(node) || self.may_receive(node))
+                || (self.may_run_services(node)
+                    || self.may_receive(node)
+                    || self.log_age.may_await(node))
                     && !status::is_remote_state(&self.cib, node)
         })
     }

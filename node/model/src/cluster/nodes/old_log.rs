@@ -44,6 +44,12 @@ impl LogAge {
         self.unseen.remove(node);
     }
 
+    /// Whether the next plan may have to wait for a node. Only the leader knows which nodes vote.
+    pub(in crate::cluster) fn may_await(&self, node: &str) -> bool {
+        (self.is_forced || self.sightings.values().any(|it| *it == Sighting::Booted))
+            && !self.sightings.contains_key(node)
+    }
+
     fn has_booted(&self, node: &str) -> bool {
         self.sightings.get(node) == Some(&Sighting::Booted)
     }

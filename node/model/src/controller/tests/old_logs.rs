@@ -86,6 +86,18 @@ fn an_absence_is_trusted_beside_a_voter_that_has_not_booted_and_without_startup_
 }
 
 #[test]
+fn an_absent_node_is_fenced_even_if_it_is_removed_or_unlisted_during_the_wait() {
+    for is_removed in [true, false] {
+        let mut sim = without_n3("");
+        let unlisting = sim.leading().cluster().unlisting("n3").unwrap();
+        reboot(&mut sim, &[0, 1]);
+        sim.commit(if is_removed { Command::RemoveNode { node: "n3".into() } } else { unlisting });
+        sim.run(JOIN_WAIT_MS);
+        assert!(has_tried_fencing(&sim) && !runs_db(&sim), "removed: {is_removed}");
+    }
+}
+
+#[test]
 fn a_take_over_by_force_ends_the_trust_without_a_boot() {
     let mut sim = without_n3("");
     sim.commit(Command::Life { node: "n2".into(), news: NodeNews::WentOnByForce });

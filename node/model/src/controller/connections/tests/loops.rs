@@ -5,7 +5,9 @@ use crate::controller::testing::loops::upgraded;
 
 #[test]
 fn a_service_that_keeps_getting_its_guest_restarted_has_pauses_and_is_named() {
-    let mut sim = upgraded(&cib_with_guest());
+    let only_n4 = r##"<rsc_location id="only" rsc="db"><rule id="r" score="-INFINITY">
+        <expression id="e" attribute="#uname" operation="ne" value="n4"/></rule></rsc_location></constraints>"##;
+    let mut sim = upgraded(&cib_with_guest().replace("</constraints>", only_n4));
     sim.codes.insert("stop db", 1);
     for boot in 1..4 {
         sim.play();
