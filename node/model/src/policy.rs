@@ -6,6 +6,7 @@
 
 mod admission;
 mod capacity;
+mod clones;
 mod durations;
 #[doc(hidden)]
 pub mod fence_devices;
@@ -142,6 +143,10 @@ impl Policy for Engine {
         migratable.map(|resource| resource.id.clone()).collect()
     }
 
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        guarded(|| clones::independent(cib, now)).flatten().unwrap_or_default()
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         guarded(|| outlook::comes_to_rest(cib, now)).unwrap_or(false)
     }
@@ -231,6 +236,10 @@ impl Policy for Replanner {
 
     fn migratable(&self, cib: &Document) -> BTreeSet<String> {
         Engine.migratable(cib)
+    }
+
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        Engine.independent_clones(cib, now)
     }
 
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {

@@ -130,6 +130,10 @@ impl<P: Policy> Policy for Sharing<P> {
         self.own.migratable(cib)
     }
 
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        self.own.independent_clones(cib, now)
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.own.comes_to_rest(cib, now)
     }

@@ -255,6 +255,10 @@ impl Policy for Revised {
         self.policy.migratable(cib)
     }
 
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        self.policy.independent_clones(cib, now)
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         self.policy.comes_to_rest(cib, now)
     }

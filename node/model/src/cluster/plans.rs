@@ -22,3 +22,4 @@ pub(super) mod results;
 pub mod running;
 pub mod transition;
 mod unanswered;
+mod urgency;

@@ -385,7 +385,7 @@ impl Cluster {
         if !Carried::are_complete(&carried) {
             return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
         }
-        let input = Input { cib: &cib, now, policy: &*self.policy };
+        let input = Input { cib: &cib, now, level, policy: &*self.policy };
         let mut transition =
             Transition::of_plan(saved.number, plan.index, now, planned, Some(input), carried)
                 .at_level(level);

@@ -24,6 +24,10 @@ pub struct HoldUp {
     pub action: String,
     /// The resources and the actions on nodes that wait. If there are none, the next plan waits.
     pub waiting: Vec<String>,
+    /// The resources among them whose start is left to a later plan.
+    #[serde(default)]
+    #[doc(hidden)]
+    pub withheld: Vec<String>,
     /// Whether a start, a promotion or a fencing waits, or may be about to.
     pub delays_recovery: bool,
     /// The time until its timeout, in seconds; `None` if it has none.
@@ -41,6 +45,7 @@ impl Controller {
         spans.retain(|(_, span)| now.monotonic_ms.saturating_sub(span.since_ms) >= NOTICEABLE_MS);
         spans.sort_by_key(|(_, span)| span.since_ms);
         let mut dependents = Dependents::of(plan, &leading.former_relatives);
+        let stranded = withheld_starts(plan);
         let hold_ups = spans.into_iter().filter_map(|(key, span)| {
             let left_s = span.left_s(now);
             let synapse = plan.find(key);
@@ -49,7 +54,8 @@ impl Controller {
                 None => format!("an earlier action on {}", leading.open_orders.get(&key)?.node),
             };
             if self.cluster.wanted().is_some() && !self.can_overtake(key) {
-                return Some(HoldUp { action, waiting: Vec::new(), delays_recovery: true, left_s });
+                let (waiting, withheld) = (Vec::new(), Vec::new());
+                return Some(HoldUp { action, waiting, withheld, delays_recovery: true, left_s });
             }
             let waiting = dependents.take(synapse?);
             let delays_recovery = waiting
@@ -57,7 +63,10 @@ impl Controller {
                 .any(|it| matches!(it.to_task(), Task::Start | Task::Promote | Task::Fence));
             let waiting: BTreeSet<String> = waiting.into_iter().filter_map(subject).collect();
             let waiting = Vec::from_iter(waiting);
-            (!waiting.is_empty()).then_some(HoldUp { action, waiting, delays_recovery, left_s })
+            let withheld =
+                waiting.iter().filter(|it| stranded.contains(it.as_str())).cloned().collect();
+            let hold_up = HoldUp { action, waiting, withheld, delays_recovery, left_s };
+            (!hold_up.waiting.is_empty()).then_some(hold_up)
         });
         hold_ups.collect()
     }
@@ -69,6 +78,17 @@ impl Controller {
         let recoveries = plan.find(order).map(|synapse| recoveries_after(plan, synapse));
         recoveries.into_iter().flatten().map(|recovery| recovery.resource).collect()
     }
+}
+
+/// The resources whose start a plan withholds. A start that it has also taken along from an earlier plan is on its way.
+fn withheld_starts(plan: &Transition) -> BTreeSet<&str> {
+    let started =
+        |at: u32| resource(plan.action(at)).filter(|_| plan.action(at).to_task() == Task::Start);
+    let mut withheld = BTreeSet::from_iter(plan.withheld().keys().filter_map(|at| started(*at)));
+    for name in plan.open_actions().filter_map(|(at, _)| started(at)) {
+        withheld.remove(name);
+    }
+    withheld
 }
 
 /// Finds the actions that wait for a synapse, each once.

@@ -3,6 +3,7 @@
 
 mod absence;
 mod delays;
+mod dependence;
 mod fencing;
 mod fencing_requests;
 mod growth;

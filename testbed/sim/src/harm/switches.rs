@@ -109,6 +109,10 @@ impl Policy for Switched {
         self.0.ample_nodes(cib, now, arrivals)
     }
 
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        self.0.independent_clones(cib, now)
+    }
+
     fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
         self.0.prospects(cib, now)
     }

@@ -51,6 +51,10 @@ impl Policy for Aside {
         without_real_time(|| self.0.migratable(cib))
     }
 
+    fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
+        without_real_time(|| self.0.independent_clones(cib, now))
+    }
+
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
         without_real_time(|| self.0.comes_to_rest(cib, now))
     }

@@ -155,6 +155,10 @@ pub enum Feature {
     /// No service is started, promoted or migrated without a claim in the ledger.
     #[doc(hidden)]
     KeepsClaims,
+    /// Colocations and the instances of plain clones only make a plan wait on the nodes concerned, and an optional
+    /// colocation holds no recovery back.
+    #[doc(hidden)]
+    DependsByNode,
 }
 
 impl Feature {
@@ -223,6 +227,7 @@ impl Feature {
             | Self::StopsInsideGuestsFirst
             | Self::ForgetsFormerGuests
             | Self::KeepsLaunchedServices
+            | Self::DependsByNode
             | Self::KeepsClaims => 7,
         }
     }

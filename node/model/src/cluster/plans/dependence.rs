@@ -1,10 +1,11 @@
 //! Finds the actions of a plan that depend on actions of earlier plans.
 //!
 //! The engine has planned without the results of those, so this part of its plan is withheld. Decision 18 lists the
-//! rules, and says why they are enough. They are part of level 6: all controllers have to withhold the same actions.
+//! rules, and says why they are enough. They depend on the level: all controllers have to withhold the same actions.
 
 pub(super) mod notifications;
 pub(super) mod relations;
+mod spread;
 #[cfg(test)]
 mod tests;
 
@@ -17,7 +18,8 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
-use self::relations::{REMOVED, Relations, Service, Visited};
+use self::relations::{Bond, REMOVED, Relations, Service, Visited};
+use self::spread::{Part, Spread};
 use super::action::{meta, resource};
 use super::policy::Policy;
 use crate::cluster::fencing::self_fencing::is_unfencing;
@@ -31,6 +33,7 @@ const ROOM_IS_MADE: &str = "load_stopped_";
 pub(in crate::cluster) struct Input<'a> {
     pub(in crate::cluster) cib: &'a Document,
     pub(in crate::cluster) now: Timestamp,
+    pub(in crate::cluster) level: u16,
     pub(in crate::cluster) policy: &'a dyn Policy,
 }
 
@@ -47,7 +50,7 @@ pub(super) struct Dependence {
 pub(super) fn find(graph: &Graph, planned: usize, input: Input<'_>) -> Dependence {
     let actions = || graph.synapses.iter().map(|synapse| &synapse.action);
     let relations = Relations::new(input.cib, actions());
-    let mut search = Search::new(graph, planned, input.cib, &relations);
+    let mut search = Search::new(graph, planned, input, &relations);
     if search.counts_capacity {
         let arrivals = actions().filter_map(|action| search.arrival(action)).collect();
         search.ample = input.policy.ample_nodes(input.cib, input.now, &arrivals);
@@ -76,7 +79,7 @@ pub(super) fn circles(graph: &Graph, cib: &Document) -> Vec<u32> {
         let mut open = vec![first];
         while let Some(service) = open.pop() {
             circles.insert(service, circle);
-            let neighbours = relations.neighbours(service, &mut visited);
+            let neighbours = relations.neighbours(service, &Bond::ALL, &mut visited);
             open.extend(neighbours.into_iter().filter(|other| unassigned.remove(other)));
         }
     }
@@ -96,7 +99,7 @@ pub(super) fn names<'a>(
 /// Something whose planned actions are withheld.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject<'a> {
-    Service(Service<'a>),
+    Part(Part<'a>),
     /// All that happens on a node, because it is being fenced or is leaving.
     Node(&'a str),
     /// The shutdown of a node.
@@ -117,18 +120,21 @@ struct Search<'a> {
     followers: Vec<Vec<u32>>,
     /// The places for which the plan has reserved capacity.
     arrivals: BTreeSet<(&'a str, &'a str)>,
-    /// The services with carried actions.
-    busy: BTreeSet<Service<'a>>,
     held: BTreeSet<Subject<'a>>,
-    visited: Visited,
+    spread: Spread<'a>,
     /// The nodes whose capacity is enough even if nothing stops there.
     ample: BTreeSet<String>,
     found: Dependence,
 }
 
 impl<'a> Search<'a> {
-    fn new(graph: &'a Graph, planned: usize, cib: &Document, relations: &'a Relations<'a>) -> Self {
-        let option = |name| status::option(cib, name);
+    fn new(
+        graph: &'a Graph,
+        planned: usize,
+        input: Input<'_>,
+        relations: &'a Relations<'a>,
+    ) -> Self {
+        let option = |name| status::option(input.cib, name);
         let mut search = Self {
             synapses: &graph.synapses[..planned],
             relations,
@@ -137,12 +143,8 @@ impl<'a> Search<'a> {
             actions: BTreeMap::new(),
             followers: vec![Vec::new(); planned],
             arrivals: BTreeSet::new(),
-            busy: graph.synapses[planned..]
-                .iter()
-                .filter_map(|it| relations.service_of(&it.action))
-                .collect(),
             held: BTreeSet::new(),
-            visited: Visited::default(),
+            spread: Spread::new(graph, planned, relations, input),
             ample: BTreeSet::new(),
             found: Dependence::default(),
         };
@@ -163,10 +165,8 @@ impl<'a> Search<'a> {
         let mut subjects: Vec<_> = nodes(action).map(Subject::Node).collect();
         match action.to_task() {
             Task::Shutdown => subjects.extend(nodes(action).map(Subject::Shutdown)),
-            Task::Fence if action.kind == GraphActionKind::Cluster => {
-                subjects.push(Subject::Fencing)
-            }
-            _ => subjects.extend(self.relations.service_of(action).map(Subject::Service)),
+            _ if ends_node(action) => subjects.push(Subject::Fencing),
+            _ => subjects.extend(self.spread.all_parts_of(action).into_iter().map(Subject::Part)),
         }
         subjects.extend(self.arrival(action).map(|(_, node)| Subject::Room(node)));
         subjects
@@ -205,7 +205,10 @@ impl<'a> Search<'a> {
             while let Some(subject) = subjects.pop() {
                 if self.held.insert(subject) {
                     open.extend(self.actions.get(&subject).into_iter().flatten());
-                    subjects.extend(self.active_neighbours(subject));
+                    if let Subject::Part(part) = subject {
+                        subjects
+                            .extend(self.spread.dependents(part).into_iter().map(Subject::Part));
+                    }
                 }
             }
             while let Some(at) = open.pop() {
@@ -225,37 +228,15 @@ impl<'a> Search<'a> {
         // The size of a removed resource is not known, so the plan has given its room away.
         let rooms = nodes(action).filter(|_| service == Some(REMOVED)).map(Subject::Room);
         let shutdowns = nodes(action).map(Subject::Shutdown);
-        shutdowns.chain(rooms).chain(service.map(Subject::Service)).collect()
+        let parts = self.spread.parts_of(action).into_iter().map(Subject::Part);
+        shutdowns.chain(rooms).chain(parts).collect()
     }
+}
 
-    /// The related services for which the plan has actions. A service at rest passes no dependence on. Neither does an
-    /// instance at rest, if the state is right about its clone.
-    fn active_neighbours(&mut self, subject: Subject<'a>) -> Vec<Subject<'a>> {
-        let Subject::Service(service) = subject else {
-            return Vec::new();
-        };
-        let by_instance = self.relations.is_clone(service) && !self.busy.contains(service);
-        let visited = if by_instance { &mut Visited::default() } else { &mut self.visited };
-        let neighbours =
-            self.relations.neighbours(service, visited).into_iter().map(Subject::Service);
-        let changed: BTreeSet<&str> = self.nodes_of(subject).collect();
-        let meets = |other: &Subject<'a>| {
-            !by_instance || self.nodes_of(*other).any(|node| changed.contains(node))
-        };
-        neighbours.filter(|other| self.actions.contains_key(other) && meets(other)).collect()
-    }
-
-    /// The nodes on which the plan does more for a subject than to notify it.
-    fn nodes_of(&self, subject: Subject<'a>) -> impl Iterator<Item = &'a str> {
-        let synapses = self.synapses;
-        let actions = self
-            .actions
-            .get(&subject)
-            .into_iter()
-            .flatten()
-            .map(move |at| &synapses[*at as usize].action);
-        actions.filter(|action| action.to_task() != Task::Notify).flat_map(nodes)
-    }
+/// Whether an action fences a node through a device, or shuts it down. No service holds that back by itself.
+fn ends_node(action: &GraphAction) -> bool {
+    action.to_task() == Task::Shutdown
+        || action.to_task() == Task::Fence && action.kind == GraphActionKind::Cluster
 }
 
 /// The nodes that an action works on. An ordering point has none.

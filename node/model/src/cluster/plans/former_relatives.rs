@@ -13,7 +13,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 
 use super::action::{changes_role, resource};
-use super::dependence::relations::{Relations, Service, Visited};
+use super::dependence::relations::{Bond, Relations, Service, Visited};
 use super::transition::Transition;
 use crate::cluster::Cluster;
 use crate::edit::difference::{self, Difference};
@@ -75,6 +75,10 @@ fn search(cluster: &Cluster, plan: &Transition) -> BTreeMap<u32, u32> {
         difference::undo(earlier, &change.differences);
         let former = relations(earlier);
         deleted.retain(|at| service(&former, plan.action(*at)).is_none());
+        // The plan has already withheld what these relations ask for, node by node.
+        if former == present {
+            continue;
+        }
         let causes = relatives(plan, &running, &former, &present);
         for (at, action) in plan.open_actions().filter(|(_, action)| changes_role(action)) {
             let cause = service(&former, action).and_then(|it| causes.get(it));
@@ -105,7 +109,7 @@ fn relatives<'a>(
     for &cause in running {
         let mut open = Vec::from_iter(service(former, plan.action(cause)));
         while let Some(next) = open.pop() {
-            let neighbours = former.neighbours(next, &mut visited);
+            let neighbours = former.neighbours(next, &Bond::MANDATORY, &mut visited);
             open.extend(neighbours.iter().filter(|it| present.configured(it).is_none()));
             for relative in neighbours.into_iter().chain([next]) {
                 found.entry(relative).or_insert(cause);

@@ -163,7 +163,7 @@ impl Cluster {
         if self.doubt_absences(&planned.graph) {
             next.put_first(self.inquire(next.now, &next.carried));
         }
-        let input = Input { cib: &self.cib, now: next.now, policy: &*self.policy };
+        let input = Input { cib: &self.cib, now: next.now, level, policy: &*self.policy };
         next.put_first(self.preparations(&planned, &next.carried, input));
         let NextPlan { number, now, carried, news } = next;
         let mut transition =

@@ -100,6 +100,12 @@ pub trait Policy: Send + Sync {
         BTreeSet::new()
     }
 
+    /// The clones whose instances do not depend on each other: each node may have one, whatever the others do.
+    #[doc(hidden)]
+    fn independent_clones(&self, _cib: &Document, _now: Timestamp) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
     /// Whether a few more plans would leave nothing to move.
     #[doc(hidden)]
     fn comes_to_rest(&self, _cib: &Document, _now: Timestamp) -> bool {

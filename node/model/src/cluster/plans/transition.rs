@@ -10,7 +10,6 @@
 mod candidates;
 mod overtaking;
 mod ready;
-mod urgency;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,6 +25,7 @@ use super::action::{changes_role, is_on, is_probe, resource, waits_for_probes};
 use super::carried::Carried;
 use super::dependence::{self, Input};
 use super::policy::{Digest, Planned};
+use super::urgency;
 use crate::cluster::levels::feature::Feature;
 
 /// The progress of a synapse.

@@ -90,7 +90,7 @@ fn a_related_service_waits_but_the_fencing_does_not() {
     sim.power_off("n3");
     sim.play_but("stop db");
     assert_eq!((fencings(&sim), runs_on(&sim, "web")), (1, vec![]));
-    let [HoldUp { action, waiting, delays_recovery: true, left_s: Some(0) }] =
+    let [HoldUp { action, waiting, delays_recovery: true, left_s: Some(0), .. }] =
         &sim.leading().hold_ups(sim.now())[..]
     else {
         panic!("{:?}", sim.leading().hold_ups(sim.now()));

@@ -1,7 +1,7 @@
 //! The direct relations between services, read from the configuration.
 //!
-//! A service is a top-level resource with all that it contains. Roles, scores and kinds of constraints are ignored, so
-//! this finds more relations than the engine obeys, and never fewer.
+//! A service is a top-level resource with all that it contains. Roles and most details of constraints are ignored,
+//! so this finds more relations than the engine obeys, and never fewer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,16 +20,41 @@ pub(in crate::cluster::plans) type Service<'a> = &'a str;
 /// Stands for all resources that are no longer configured. Their constraints are gone, too.
 pub(super) const REMOVED: Service<'static> = "";
 
+/// Scores of this size and more are infinite.
+const INFINITE_SCORE: u32 = 1_000_000;
+
+/// The kind of a relation, as seen from one of its services.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::cluster::plans) enum Bond {
+    /// An order, a container, the connection to a node, or a possible renaming.
+    Order,
+    /// An order after a clone with which the service also has to run. Instances on other nodes are of no use to it.
+    Supply,
+    /// A mandatory colocation, together or apart.
+    Node,
+    /// The same by a node attribute.
+    Attribute,
+    /// An optional colocation.
+    Preference,
+}
+
+impl Bond {
+    pub(in crate::cluster::plans) const MANDATORY: [Self; 4] =
+        [Self::Order, Self::Supply, Self::Node, Self::Attribute];
+    pub(super) const ALL: [Self; 5] =
+        [Self::Order, Self::Supply, Self::Node, Self::Attribute, Self::Preference];
+}
+
 /// Services that a constraint names together: a set, a tag, a template, or a single one.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 struct Side<'a> {
     members: Vec<Service<'a>>,
     /// The sides whose members are related to these.
-    faces: Vec<usize>,
+    faces: Vec<(usize, Bond)>,
 }
 
 /// The relations of a configuration. Two sides with a thousand members each take no more room than their members.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 pub(in crate::cluster::plans) struct Relations<'a> {
     /// The service of each configured resource.
     services: BTreeMap<&'a str, Service<'a>>,
@@ -39,13 +64,15 @@ pub(in crate::cluster::plans) struct Relations<'a> {
     sized: BTreeSet<Service<'a>>,
     /// The resources that each tag and template stands for.
     aliases: BTreeMap<&'a str, Vec<&'a str>>,
+    /// Primitives and groups, each with a clone beside which it has to run.
+    hosted: BTreeSet<(Service<'a>, Service<'a>)>,
     sides: Vec<Side<'a>>,
     sides_of: BTreeMap<Service<'a>, Vec<usize>>,
 }
 
 /// The sides whose members a search has already found.
 #[derive(Default)]
-pub(in crate::cluster::plans) struct Visited(BTreeSet<usize>);
+pub(in crate::cluster::plans) struct Visited(BTreeSet<(usize, Bond)>);
 
 impl<'a> Relations<'a> {
     /// The relations in a configuration, and those that only its actions show.
@@ -65,6 +92,7 @@ impl<'a> Relations<'a> {
         }
         let sets = section("constraints").flat_map(|constraint| cib.children(constraint));
         let sets = sets.filter_map(|set| Some((cib.id(set)?, set))).collect();
+        section("constraints").for_each(|one| relations.read_hosting(cib, one));
         section("constraints").for_each(|one| relations.read_constraint(cib, one, &sets));
         relations.read_actions(actions);
         relations
@@ -99,16 +127,18 @@ impl<'a> Relations<'a> {
         self.sized.contains(service)
     }
 
-    /// The services that are related to this one, without those that the same search has found through the same side.
+    /// The services that one of these bonds relates to this one, without those that the same search has found through
+    /// the same side.
     pub(in crate::cluster::plans) fn neighbours(
         &self,
         of: Service<'_>,
+        bonds: &[Bond],
         visited: &mut Visited,
     ) -> Vec<Service<'a>> {
         let sides = self.sides_of.get(of).into_iter().flatten();
         let faced = sides.flat_map(|side| &self.sides[*side].faces);
-        let new = faced.filter(|side| visited.0.insert(**side));
-        new.flat_map(|side| &self.sides[*side].members).copied().collect()
+        let new = faced.filter(|face| bonds.contains(&face.1) && visited.0.insert(**face));
+        new.flat_map(|(side, _)| &self.sides[*side].members).copied().collect()
     }
 
     /// The resources of a bundle are not in the configuration. Their ids begin with that of the bundle.
@@ -146,30 +176,64 @@ impl<'a> Relations<'a> {
         }
     }
 
+    fn read_hosting(&mut self, cib: &'a Document, constraint: ElementId) {
+        let attr = |name| cib.attr(constraint, name);
+        let is_mandatory = matches!(attr("score"), Some("INFINITY" | "+INFINITY"));
+        let ends = attr("rsc").zip(attr("with-rsc"));
+        let Some((guests, host)) = ends.filter(|_| is_mandatory && is_by_node(cib, constraint))
+        else {
+            return;
+        };
+        let host = self.named(host);
+        for guest in self.resolve([guests]) {
+            if self.is_clone(host) && !self.is_clone(guest) && !self.bundles.contains(guest) {
+                self.hosted.insert((guest, host));
+            }
+        }
+    }
+
     fn read_constraint(
         &mut self,
         cib: &'a Document,
         constraint: ElementId,
         sets: &BTreeMap<&str, ElementId>,
     ) {
-        let ends = match cib.name(constraint) {
-            "rsc_order" => ["first", "then"],
-            "rsc_colocation" => ["rsc", "with-rsc"],
+        let sets = Vec::from_iter(cib.children_named(constraint, "resource_set").map(|set| {
+            cib.attr(set, "id-ref").and_then(|id| sets.get(id)).map_or(set, |set| *set)
+        }));
+        let (ends, bond) = match cib.name(constraint) {
+            "rsc_order" => (["first", "then"], Bond::Order),
+            "rsc_colocation" => (["rsc", "with-rsc"], colocation_bond(cib, constraint, &sets)),
             _ => return,
         };
         let serializes =
             cib.attr(constraint, "kind").is_some_and(|kind| kind.eq_ignore_ascii_case("serialize"));
-        let first = self.sides.len();
+        // Each side with the action that the next one follows.
+        let mut sides = Vec::new();
         for id in ends.into_iter().filter_map(|end| cib.attr(constraint, end)) {
-            self.add_side(self.resolve([id]), serializes);
+            let side = self.add_side(self.resolve([id]), serializes.then_some(bond));
+            sides.push((side, cib.attr(constraint, "first-action")));
         }
-        for set in cib.children_named(constraint, "resource_set") {
-            let set = cib.attr(set, "id-ref").and_then(|id| sets.get(id)).map_or(set, |set| *set);
+        for set in sets {
             let members = self.resolve(cib.children(set).filter_map(|member| cib.id(member)));
             let is_sequential = cib.attr(set, "sequential").and_then(boolean) != Some(false);
-            self.add_side(members, serializes || is_sequential);
+            let side = self.add_side(members, (serializes || is_sequential).then_some(bond));
+            sides.push((side, cib.attr(set, "action")));
         }
-        (first + 1..self.sides.len()).for_each(|side| self.face(side - 1, side));
+        for (&(first, action), &(then, _)) in sides.iter().zip(sides.iter().skip(1)) {
+            let supplies = bond == Bond::Order
+                && !serializes
+                && matches!(action, None | Some("start" | "promote"))
+                && self.hosts_all(first, then);
+            self.face(first, then, bond);
+            self.face(then, first, if supplies { Bond::Supply } else { bond });
+        }
+    }
+
+    /// Whether each member of one side is a clone with which each member of the other has to run.
+    fn hosts_all(&self, hosts: usize, guests: usize) -> bool {
+        let [hosts, guests] = [hosts, guests].map(|side| &self.sides[side].members);
+        hosts.iter().all(|host| guests.iter().all(|guest| self.hosted.contains(&(guest, host))))
     }
 
     /// Relates resources to their containers, and to the connections to their nodes if these are to end. A removed
@@ -194,8 +258,9 @@ impl<'a> Relations<'a> {
         );
         let links = links.into_iter().map(|(service, host)| (service, vec![host]));
         for (service, others) in links.chain([(REMOVED, Vec::from_iter(probed))]) {
-            let sides = (self.add_side(vec![service], false), self.add_side(others, false));
-            self.face(sides.0, sides.1);
+            let sides = (self.add_side(vec![service], None), self.add_side(others, None));
+            self.face(sides.0, sides.1, Bond::Order);
+            self.face(sides.1, sides.0, Bond::Order);
         }
     }
 
@@ -213,17 +278,33 @@ impl<'a> Relations<'a> {
         services.into_iter().collect()
     }
 
-    fn add_side(&mut self, members: Vec<Service<'a>>, relates_members: bool) -> usize {
+    fn add_side(&mut self, members: Vec<Service<'a>>, among_members: Option<Bond>) -> usize {
         let side = self.sides.len();
         for member in &members {
             self.sides_of.entry(member).or_default().push(side);
         }
-        self.sides.push(Side { members, faces: Vec::from_iter(relates_members.then_some(side)) });
+        let faces = Vec::from_iter(among_members.map(|bond| (side, bond)));
+        self.sides.push(Side { members, faces });
         side
     }
 
-    fn face(&mut self, one: usize, other: usize) {
-        self.sides[one].faces.push(other);
-        self.sides[other].faces.push(one);
+    fn face(&mut self, from: usize, to: usize, bond: Bond) {
+        self.sides[from].faces.push((to, bond));
     }
+}
+
+/// A score that is not a plain number counts as mandatory. A set may have its own.
+fn colocation_bond(cib: &Document, constraint: ElementId, sets: &[ElementId]) -> Bond {
+    let mut scores = sets.iter().chain([&constraint]).filter_map(|it| cib.attr(*it, "score"));
+    if scores.all(|text| text.parse().is_ok_and(|it: i32| it.unsigned_abs() < INFINITE_SCORE)) {
+        Bond::Preference
+    } else if is_by_node(cib, constraint) {
+        Bond::Node
+    } else {
+        Bond::Attribute
+    }
+}
+
+fn is_by_node(cib: &Document, colocation: ElementId) -> bool {
+    cib.attr(colocation, "node-attribute").is_none_or(|name| name == "#uname")
 }

@@ -1,6 +1,7 @@
 use lockstep_engine::parse::Limits;
 
 use super::*;
+use crate::cluster::command::VERSION;
 use crate::cluster::testing::{Scripted, Step, cluster_step, graph, probe, pseudo, step};
 
 /// `a`, `b`, `c` and `hub` are services, `g1` and `g2` are members of one, and `t` is a tag for `a` and `b`.
@@ -18,14 +19,23 @@ fn cib(options: &str, constraints: &str) -> Document {
     Document::parse(text.as_bytes(), &Limits::default()).unwrap()
 }
 
-fn withheld(graph: &Graph, planned: usize, cib: &Document) -> BTreeMap<u32, u32> {
-    let input = Input { cib, now: Timestamp::utc(0), policy: &Scripted::default() };
+/// The last level at which all relations hold on all nodes.
+const RELEASED: u16 = 6;
+
+fn withheld(graph: &Graph, planned: usize, cib: &Document, level: u16) -> BTreeMap<u32, u32> {
+    let input = Input { cib, now: Timestamp::utc(0), level, policy: &Scripted::default() };
     find(graph, planned, input).withheld
 }
 
-/// The planned steps that go on while one action runs.
+/// The planned steps that go on while one action runs, at both levels.
 fn free(cib: &Document, running: Step, planned: &[Step]) -> Vec<&'static str> {
-    let withheld = withheld(&graph(&[planned, &[running]].concat()), planned.len(), cib);
+    let free = free_at(VERSION, cib, running.clone(), planned);
+    assert_eq!(free, free_at(RELEASED, cib, running, planned));
+    free
+}
+
+fn free_at(level: u16, cib: &Document, running: Step, planned: &[Step]) -> Vec<&'static str> {
+    let withheld = withheld(&graph(&[planned, &[running]].concat()), planned.len(), cib, level);
     let all = (0u32..).zip(planned);
     all.filter(|(at, _)| !withheld.contains_key(at)).map(|(_, step)| step.key).collect()
 }
@@ -51,7 +61,11 @@ fn constraints_relate_services_in_each_of_their_forms() {
         (String::new(), true),
         (r#"<rsc_order first="a" then="b"/>"#.into(), false),
         (r#"<rsc_order first="b" then="a" kind="Optional"/>"#.into(), false),
-        (r#"<rsc_colocation rsc="b" with-rsc="a" score="-1"/>"#.into(), false),
+        (
+            r#"<rsc_colocation rsc="b" with-rsc="a" score="-INFINITY" node-attribute="rack"/>"#
+                .into(),
+            false,
+        ),
         (r#"<rsc_location rsc="t" node="n1"/>"#.into(), true),
         (format!("<rsc_order>{}</rsc_order>", set("", &["a", "c", "b"])), false),
         (format!("<rsc_order>{}{}</rsc_order>", set("", &["a"]), set("", &["b"])), false),
@@ -78,13 +92,68 @@ fn dependence_passes_through_services_with_actions() {
 
 #[test]
 fn a_clone_passes_dependence_on_only_where_it_changes() {
-    let cib = cib("", r#"<rsc_colocation rsc="t" with-rsc="fs"/>"#);
+    let cib = cib("", r#"<rsc_order first="fs" then="t"/>"#);
     let beside = |running, node| {
         free(&cib, running, &[step("mount_stop_0", "n1", &[]), step("b_start_0", node, &[])])
     };
     assert_eq!(beside(stop_of_a(), "n2"), ["b_start_0"]);
     assert!(beside(stop_of_a(), "n1").is_empty());
     assert!(beside(step("mount_stop_0", "n1", &[]), "n2").is_empty());
+}
+
+#[test]
+fn a_colocation_holds_on_the_nodes_of_its_services() {
+    let start_on = |node| vec![step("b_start_0", node, &[])];
+    let leaves = |node| vec![step("b_stop_0", node, &[]), step("b_start_0", "n3", &[0])];
+    let cases = [
+        ("-INFINITY", start_on("n1"), false),
+        ("1000000", start_on("n1"), false),
+        ("-INFINITY", start_on("n2"), true),
+        ("INFINITY", leaves("n1"), false),
+        ("50", start_on("n1"), true),
+        ("50", leaves("n1"), false),
+        ("50", leaves("n2"), true),
+    ];
+    for (case, (score, planned, is_free)) in cases.into_iter().enumerate() {
+        let cib = cib("", &format!(r#"<rsc_colocation rsc="b" with-rsc="a" score="{score}"/>"#));
+        let free = |level| free_at(level, &cib, stop_of_a(), &planned).len();
+        assert_eq!(free(VERSION), if is_free { planned.len() } else { 0 }, "case {case}");
+        assert_eq!(free(RELEASED), 0, "case {case}");
+    }
+}
+
+#[test]
+fn a_set_may_make_its_colocation_mandatory() {
+    let set = r#"<resource_set score="-INFINITY"><resource_ref id="a"/><resource_ref id="b"/></resource_set>"#;
+    let cib = cib("", &format!(r#"<rsc_colocation score="1">{set}</rsc_colocation>"#));
+    assert!(free(&cib, stop_of_a(), &[step("b_start_0", "n1", &[])]).is_empty());
+}
+
+#[test]
+fn a_colocation_with_a_bundle_is_about_its_hosts() {
+    let cib = cib("", r#"<rsc_colocation rsc="b" with-rsc="box" score="INFINITY"/>"#);
+    for (host, is_withheld) in [("n2", true), ("n3", false)] {
+        let mut graph = graph(&[start("b_start_0"), step("box-db_demote_0", "box-0", &[])]);
+        graph.synapses[1].action.attributes.push(("CRM_meta_physical_host".into(), host.into()));
+        assert_eq!(withheld(&graph, 1, &cib, VERSION).contains_key(&0), is_withheld);
+    }
+}
+
+#[test]
+fn a_clone_may_grow_beside_a_service_that_only_needs_the_instance_on_its_node() {
+    let (after, before) =
+        (r#"<rsc_order first="fs" then="a"/>"#, r#"<rsc_order first="a" then="fs"/>"#);
+    let with = r#"<rsc_colocation rsc="t" with-rsc="fs" score="INFINITY"/>"#;
+    let cases = [
+        ([after, with], "mount_start_0", true),
+        ([after, with], "mount_stop_0", false),
+        ([after, ""], "mount_start_0", false),
+        ([before, with], "mount_start_0", false),
+    ];
+    for (constraints, key, is_free) in cases {
+        let free = free_at(VERSION, &cib("", &constraints.concat()), stop_of_a(), &[start(key)]);
+        assert_eq!(free.len(), usize::from(is_free), "{key} with {constraints:?}");
+    }
 }
 
 #[test]
@@ -160,6 +229,6 @@ fn the_connection_to_a_busy_remote_node_may_begin_but_not_end() {
     for (key, is_withheld) in [("hub_stop_0", true), ("hub_start_0", false)] {
         let mut graph = graph(&[step(key, "n1", &[]), step("a_start_0", "hub", &[])]);
         graph.synapses[1].action.router = Some("n1".into());
-        assert_eq!(withheld(&graph, 1, &cib("", "")).contains_key(&0), is_withheld);
+        assert_eq!(withheld(&graph, 1, &cib("", ""), VERSION).contains_key(&0), is_withheld);
     }
 }

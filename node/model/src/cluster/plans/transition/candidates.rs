@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, btree_set};
 
-use super::urgency::Ranked;
+use crate::cluster::plans::urgency::Ranked;
 
 /// Merges queues of synapses, the most urgent first.
 #[derive(Default)]
@@ -43,8 +43,8 @@ impl<'t> Candidates<'t> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::urgency::Urgency;
     use super::*;
+    use crate::cluster::plans::urgency::Urgency;
 
     #[test]
     fn the_work_does_not_grow_with_the_queues_of_full_nodes() {

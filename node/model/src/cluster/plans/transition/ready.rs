@@ -9,8 +9,8 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, Synapse};
 
 use super::candidates::Candidates;
-use super::urgency::{Ranked, Urgency};
 use crate::cluster::plans::action::{is_on_connection, is_probe};
+use crate::cluster::plans::urgency::{Ranked, Urgency};
 
 /// Pacemaker's infinite priority: such a synapse also follows a failed input, and is carried out
 /// after an abort.

@@ -1,6 +1,7 @@
 //! Ranks the actions of a plan, so that those which end an outage are first to get room on a busy node.
 //!
-//! Only the order of dispatch depends on ranks. The replicated state does not.
+//! The order of dispatch goes by ranks. [Dependence](super::dependence) also tells recoveries from interruptions by them,
+//! so a change of that distinction needs a level.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
