@@ -150,7 +150,7 @@ impl Knowledge {
         let mut all = self.own.clone();
         controllers::add(self, &mut all);
         all.extend(waits::pauses(self, &starting));
-        all.extend(waits::problems(self, &starting));
+        all.extend(waits::problems(self, &starting, &placement));
         all.extend(waits::held_back(&self.facts, &starting, &unprobed));
         all.extend(clocks::problems(self));
         if self.no_quorum.is_none() {

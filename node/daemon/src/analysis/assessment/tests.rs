@@ -106,3 +106,21 @@ fn a_controller_without_a_vote_notices_that_the_majority_is_gone() {
         assert_eq!(problems.iter().any(is_told), is_gone, "{count}: {problems:?}");
     }
 }
+
+#[test]
+fn a_service_that_has_crashed_behind_a_slow_action_is_an_error() {
+    let told = |failed: bool| {
+        let hold_up = json!({"action": "the migration of app on n1", "waiting": ["db"], "withheld": ["db"],
+            "delays_recovery": true, "left_s": 1718});
+        let db = json!({"id": "db", "agent": "", "active": [{"node": "n3", "role": "started", "failed": failed}]});
+        let hold_ups = vec![serde_json::from_value(hold_up).unwrap()];
+        let resources = vec![serde_json::from_value(db).unwrap()];
+        let known =
+            Knowledge { facts: vec![OwnFacts { hold_ups, ..OwnFacts::default() }], ..knowledge() };
+        let found = waits::problems(&known, &[], &Placement { resources, ..Placement::default() });
+        Vec::from_iter(found.into_iter().map(|one| (one.severity, one.text)))
+    };
+    let waits = "db waits for the migration of app on n1, at most 1718 s more";
+    assert_eq!(told(false), [(Severity::Warning, waits.to_owned())]);
+    assert_eq!(told(true), [(Severity::Error, format!("{waits}: db is down until then"))]);
+}

@@ -1,5 +1,6 @@
 //! Work that the leader has planned and cannot begin yet.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use lockstep_base::text::listed;
@@ -7,13 +8,17 @@ use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_model::controller::{HoldUp, Overdue, Unready};
 
-use super::{Knowledge, OwnFacts, Voters};
+use super::{Knowledge, OwnFacts, Placement, Voters};
 use crate::analysis::problems::{Problem, duration, repeated};
 
 /// Upper bound on the running actions that get a problem each, and on the names in one problem.
 const SHOWN: usize = 3;
 
-pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
+pub(super) fn problems(
+    known: &Knowledge,
+    starting: &[String],
+    placement: &Placement,
+) -> Vec<Problem> {
     let spared = known.facts.iter().flat_map(|facts| &facts.spared);
     let migrations = known.facts.iter().flat_map(|facts| {
         facts.migrations.iter().map(|(resource, node)| {
@@ -22,9 +27,15 @@ pub(super) fn problems(known: &Knowledge, starting: &[String]) -> Vec<Problem> {
             Problem { affects: waiting.cloned().collect(), ..unfinished_migration(resource, node) }
         })
     });
-    let mut hold_ups: Vec<_> = known.facts.iter().flat_map(|facts| &facts.hold_ups).collect();
-    hold_ups.sort_by_key(|hold_up| !hold_up.delays_recovery);
-    let hold_ups = hold_ups.into_iter().take(SHOWN).map(held_up);
+    // A service that has crashed counts as active until its stop.
+    let failed = placement.resources.iter().filter(|resource| {
+        !resource.active.is_empty() && resource.active.iter().all(|instance| instance.failed)
+    });
+    let down = BTreeSet::from_iter(failed.map(|resource| &resource.id).chain(starting));
+    let hold_ups = known.facts.iter().flat_map(|facts| &facts.hold_ups);
+    let mut hold_ups = Vec::from_iter(hold_ups.map(|hold_up| held_up(hold_up, &down)));
+    hold_ups.sort_by_key(|problem| Reverse(problem.severity));
+    hold_ups.truncate(SHOWN);
     let unready = known.facts.iter().flat_map(|facts| &facts.unready);
     spared
         .map(|(node, left_s)| postponed_fencing(node, *left_s, &known.voters))
@@ -108,7 +119,9 @@ pub(super) fn overdue(
     Some(Problem { affects: late.iter().map(|it| it.resource.clone()).collect(), ..problem })
 }
 
-fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Problem {
+/// It is an error if a service is down until a later plan. The steps of one plan take their time in every recovery.
+fn held_up(hold_up: &HoldUp, down: &BTreeSet<&String>) -> Problem {
+    let HoldUp { action, waiting, withheld, delays_recovery, left_s } = hold_up;
     let subject = match waiting.len() {
         0 => "The next plan waits".to_owned(),
         1 => format!("{} waits", waiting[0]),
@@ -122,9 +135,18 @@ fn held_up(HoldUp { action, waiting, delays_recovery, left_s }: &HoldUp) -> Prob
         Some(left_s) => format!("at most {left_s} s more"),
         None => "which has no timeout".to_owned(),
     };
-    let severity = if *delays_recovery { Severity::Warning } else { Severity::Notice };
-    Problem::new(severity, format!("{subject} for {action}, {until}"))
-        .advised("wait: the cluster then continues by itself")
+    let text = format!("{subject} for {action}, {until}");
+    let affects = Vec::from_iter(withheld.iter().filter(|name| down.contains(name)).cloned());
+    let problem = match affects.as_slice() {
+        [] if *delays_recovery => Problem::new(Severity::Warning, text),
+        [] => Problem::new(Severity::Notice, text),
+        [only] => {
+            Problem::new(Severity::Error, text).because(&format!("{only} is down until then"))
+        }
+        all => Problem::new(Severity::Error, text)
+            .because(&format!("{} services are down until then", all.len())),
+    };
+    Problem { affects, ..problem.advised("wait: the cluster then continues by itself") }
 }
 
 fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Problem {
