@@ -233,8 +233,16 @@ fn stopped_one(seen: &Seen<'_>, id: ResourceId) -> Down {
         primitives: BTreeSet::from([name.clone()]),
         name,
         how: How::Stopped,
-        cause: cause.unwrap_or_else(|| nowhere(&seen.explainer.resource(id, None))),
+        cause: cause.unwrap_or_else(|| without_node(seen, id)),
     }
+}
+
+/// Why a resource has no node. Thousands may need one clone, so the first available node is tried before all of them.
+fn without_node(seen: &Seen<'_>, id: ResourceId) -> Cause {
+    let on = |only| nowhere(&seen.explainer.resource(id, only));
+    let mut causes = seen.cluster.state.nodes_by_name.iter().map(|node| on(Some(*node)));
+    let first = causes.find(|cause| !matches!(cause, Cause::NoNode));
+    first.filter(|cause| matches!(cause, Cause::Needs { .. })).unwrap_or_else(|| on(None))
 }
 
 fn not_promoted(seen: &Seen<'_>, clone: ResourceId) -> Down {
@@ -397,7 +405,7 @@ fn is_within(seen: &Seen<'_>, inner: ResourceId, outer: ResourceId) -> bool {
     around.any(|id| resources[id].config_id == resources[outer].config_id)
 }
 
-/// Why a resource has no node.
+/// The cause that an explanation gives for a resource without a node.
 fn nowhere(explained: &ResourceExplanation) -> Cause {
     // A failure after which it is tried elsewhere belongs to its node.
     let is_local = |why: &&Why| match why {
