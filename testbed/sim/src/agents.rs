@@ -315,6 +315,11 @@ impl World {
         match operation.task.as_str() {
             "monitor" | "notify" => 1_000 + self.random.below(20_000),
             FENCE => 100_000 + self.random.below(900_000),
+            // Faults have to strike while a guest is on its way. Every other migration takes up to 90 % of its timeout.
+            "migrate_to" if self.is_trouble() => match 10_000 + self.random.below(300_000) {
+                usual if usual % 2 == 0 => usual,
+                usual => usual * operation.timeout_ms.max(1_000) / 345,
+            },
             _ => 10_000 + self.random.below(300_000),
         }
     }

@@ -15,6 +15,7 @@
 //! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
 //! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
 //! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`]; `time`: after wrong clocks |
+//! | 15: no recovery waits without a reason | `waits`: at every plan |
 
 mod commands;
 mod lives;
@@ -27,6 +28,7 @@ mod services;
 mod settled;
 mod status;
 mod time;
+mod waits;
 
 use super::status::Answers;
 pub(super) use commands::CommandChecks;
@@ -50,6 +52,7 @@ pub(super) struct Checks {
     overlaps: overlaps::OverlapChecks,
     pub(super) progress: ProgressChecks,
     pub(super) status: StatusChecks,
+    waits: waits::WaitChecks,
 }
 
 impl Checks {
@@ -64,6 +67,7 @@ impl Checks {
             overlaps: overlaps::OverlapChecks::default(),
             progress: ProgressChecks::default(),
             status: StatusChecks::default(),
+            waits: waits::WaitChecks::default(),
         }
     }
 

@@ -358,6 +358,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "aftermath.rs",
         "has_unanswered_attribute",
     ),
+    (
+        "Below level 7, a recovery may wait without a reason.",
+        OlderVersion,
+        "check/waits.rs",
+        "DependsByNode",
+    ),
+    (
+        "Any order, remote node, container or deleted resource counts as a reason for a recovery to wait.",
+        Gap,
+        "check/waits.rs",
+        "is_opaque",
+    ),
     ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (

@@ -131,6 +131,7 @@ impl World {
         self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
         self.check_node_states(machine, effects);
+        self.check_waits(machine, effects);
     }
 
     /// The engine finds the state of a node by its id, and the cluster by its name.

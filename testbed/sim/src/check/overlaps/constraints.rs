@@ -16,7 +16,10 @@ struct Order<'c> {
 /// Whether one plan with both actions would have to order them.
 pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> bool {
     if later.resource == earlier.resource {
-        return false;
+        let is_ordered = |clone| meta::get(cib, clone, "ordered").is_some_and(edit::is_true);
+        return later.task == earlier.task
+            && matches!(later.task, "start" | "stop")
+            && collective(cib, later).is_some_and(|it| cib.name(it) == "clone" && is_ordered(it));
     }
     // Going down, the dependent service comes first.
     let (first, then) = match later.task {
