@@ -158,6 +158,10 @@ pub enum Feature {
     /// A log that may be old trusts no absence of a node.
     #[doc(hidden)]
     DoubtsOldLogs,
+    /// Colocations and the instances of plain clones only make a plan wait on the nodes concerned, and an optional
+    /// colocation holds no recovery back.
+    #[doc(hidden)]
+    DependsByNode,
 }
 
 impl Feature {
@@ -226,6 +230,7 @@ impl Feature {
             | Self::StopsInsideGuestsFirst
             | Self::ForgetsFormerGuests
             | Self::KeepsLaunchedServices
+            | Self::DependsByNode
             | Self::KeepsClaims
             | Self::DoubtsOldLogs => 7,
         }
