@@ -31,6 +31,10 @@ pub const REPORT: &str = "lockstep-checked";
 #[doc(hidden)]
 pub const ASKING: &str = "lockstep-asking";
 
+/// The private attribute by which an operator cancels a migration from a node. Its value is the order of that migration.
+#[doc(hidden)]
+pub const CANCEL: &str = "lockstep-cancel";
+
 /// The requests of executors. They are not part of the API.
 pub const WATCH_PATH: &str = "/v1/checks/watch";
 pub const LIST_PATH: &str = "/v1/checks/list";
@@ -52,6 +56,10 @@ pub struct Demand {
     /// Its part in a rolling restart, while it has one.
     #[serde(default)]
     pub chore: Option<Chore>,
+    /// The order of a migration that an operator has cancelled, until it ends.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancelled: Option<String>,
 }
 
 /// What a rolling restart wants of an executor.
@@ -114,7 +122,7 @@ pub enum Subject {
         device: String,
         target: String,
     },
-    /// The node's own clock and disk.
+    /// The node's own clock, disk and hypervisor.
     Machine,
 }
 
@@ -201,6 +209,30 @@ pub enum Verdict {
     LinkDown {
         link: String,
     },
+    /// The machine's hypervisor does not answer.
+    #[doc(hidden)]
+    NoHypervisor {
+        why: String,
+    },
+    /// The guest is paused until an operator resumes it. The reason is in libvirt's words.
+    #[doc(hidden)]
+    Paused {
+        why: String,
+    },
+    /// The guest runs, although its agent does not find it.
+    #[doc(hidden)]
+    Overlooked,
+    /// The guest is migrating to another node.
+    #[doc(hidden)]
+    Migrates {
+        to: String,
+        /// In seconds since the epoch.
+        since: i64,
+        /// 0 if it has none.
+        timeout_s: u64,
+        /// The share of its memory that has been sent, if libvirt tells.
+        percent: Option<u8>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -247,7 +279,10 @@ impl Check {
 impl Verdict {
     /// Whether an operator has to do something.
     pub fn is_defect(&self) -> bool {
-        !matches!(self, Self::Works | Self::OutOfReach | Self::Unchecked { .. })
+        !matches!(
+            self,
+            Self::Works | Self::OutOfReach | Self::Unchecked { .. } | Self::Migrates { .. }
+        )
     }
 }
 

@@ -14,6 +14,7 @@ mod down;
 mod drbd;
 mod failures;
 mod gateways;
+mod guests;
 mod held;
 mod loops;
 mod migrations;
@@ -267,7 +268,7 @@ impl Seen<'_> {
         unfenced::add_waiting(self, &mut overview);
         stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
-        checks::add(self, &mut overview);
+        checks::add(self, past, &mut overview);
         surplus::add(self, &mut overview);
         tickets::add(self, &mut overview);
         gateways::add(self, &mut overview);

@@ -24,7 +24,7 @@
 //! | `departure.rs` | moves all services off a worker before its executor ends |
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
-//! | `guests.rs` | lets the stop of a guest succeed only after its process has ended |
+//! | `guests.rs` | corrects `VirtualDomain` by the hypervisor and the guest's process, and follows migrations |
 //! | `logins.rs` | the login sessions that agents open, for `lockstep-kill` |
 //! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
@@ -49,6 +49,7 @@ mod leftovers;
 #[doc(hidden)]
 pub mod log_file;
 mod logins;
+mod pid_files;
 mod relay;
 mod rollout;
 mod runner;
@@ -60,6 +61,7 @@ mod survivors;
 mod symptoms;
 pub(crate) mod tenancy_file;
 mod turns;
+mod warnings;
 
 use lockstep_model::orders::tenure::Reaction;
 

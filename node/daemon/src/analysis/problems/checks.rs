@@ -9,12 +9,12 @@ use lockstep_model::checks::{self, Finding, Subject, Verdict};
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::edit;
 
-use super::{Overview, Problem, Seen, listed};
+use super::{Overview, Past, Problem, Seen, guests, listed};
 
 const CHECK: &str = "lockstep check";
 
 /// Adds one problem for each defect, with all nodes that have it.
-pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
+pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
     let resources = seen.cluster.state.resources.iter().filter(|one| !one.removed);
     let configured: BTreeSet<&str> = resources.map(|one| one.config_id.as_str()).collect();
     // A report stays until the next check, also if its subject is gone.
@@ -27,7 +27,15 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
     };
     let mut by_subject: BTreeMap<Subject, Vec<(Verdict, Vec<String>)>> = BTreeMap::new();
     for (node, Finding { subject, verdict }) in checks::findings(seen.cib) {
-        if !verdict.is_defect() || !is_current(&subject) {
+        if !is_current(&subject) {
+            continue;
+        }
+        if let Some(problem) = guests::problem(&subject, &verdict, node, past.now) {
+            // The report of a lost host says nothing about the present.
+            overview.problems.extend(status::has_connection(seen.cib, node).then_some(problem));
+            continue;
+        }
+        if !verdict.is_defect() {
             continue;
         }
         let known = by_subject.entry(subject).or_default();

@@ -3,6 +3,8 @@
 //! Its monitor and its validation pass without a hypervisor, and nothing tries the path of a migration before that is
 //! needed. A guest that arrives by migration is not started by any agent on its new host.
 
+mod hypervisor;
+
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,13 +13,16 @@ use futures_util::future::join_all;
 use lockstep_model::checks::{Check, Verdict};
 use lockstep_model::orders::{Operation, ResultCode};
 
-use super::process::{self, Ended, Invocation};
+use self::hypervisor::VirshError;
+pub(crate) use self::hypervisor::{GuestState, Hypervisor};
+
+pub(crate) const VIRSH: &str = "virsh";
 
 /// The folder in which libvirt keeps a pid file for each guest of QEMU.
 const PID_FILES: &str = "/run/libvirt/qemu";
 /// Upper bound on the bytes of a guest's definition that are searched for its name.
 const MAX_DEFINITION: u64 = 1 << 20;
-/// Time in which a hypervisor has to answer.
+/// Time in which a hypervisor has to answer a check.
 const ANSWER_TIME: Duration = Duration::from_secs(15);
 const DEFAULT_HYPERVISOR: &str = "qemu:///system";
 
@@ -31,9 +36,9 @@ pub(crate) fn pid_file(operation: &Operation) -> Option<PathBuf> {
     (!name.contains('/')).then(|| Path::new(PID_FILES).join(format!("{name}.pid")))
 }
 
-/// Whether a successful stop of this resource has to end a process of QEMU on this host. Another provider's agent may only
-/// pause its guest, and another hypervisor may have a guest of the same name.
-pub(crate) fn stop_ends_process(operation: &Operation) -> bool {
+/// Whether this resource runs exactly as long as a process of QEMU on this host. Another provider's agent may only pause
+/// its guest, and another hypervisor may have a guest of the same name.
+pub(crate) fn runs_local_qemu(operation: &Operation) -> bool {
     operation.agent.provider.as_deref() == Some("heartbeat")
         && hypervisor(operation) == DEFAULT_HYPERVISOR
 }
@@ -60,8 +65,13 @@ fn parameter<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
     operation.parameter(name).filter(|value| !value.is_empty())
 }
 
+/// The address of the guest's hypervisor, if it is configured.
+pub(crate) fn address(operation: &Operation) -> Option<&str> {
+    parameter(operation, "hypervisor")
+}
+
 fn hypervisor(operation: &Operation) -> &str {
-    parameter(operation, "hypervisor").unwrap_or(DEFAULT_HYPERVISOR)
+    address(operation).unwrap_or(DEFAULT_HYPERVISOR)
 }
 
 /// The address under which the agent calls the hypervisor of another host.
@@ -87,26 +97,9 @@ fn address_of(host: &str, operation: &Operation) -> String {
     )
 }
 
-/// Opens a connection to a hypervisor, and closes it again.
-async fn connect(address: &str) -> Result<(), String> {
-    let invocation = Invocation {
-        program: "virsh".into(),
-        arguments: ["--quiet", &format!("--connect={address}"), "uri"].map(Into::into).into(),
-        timeout: Some(ANSWER_TIME),
-        ..Invocation::default()
-    };
-    let finished = process::run(invocation, |_| ()).await;
-    match &finished.ended {
-        Ended::Exited(status) if status.success() => Ok(()),
-        Ended::Exited(_) => {
-            let said = String::from_utf8_lossy(&finished.stderr);
-            // The first line only says that the connection has failed.
-            let lines = said.lines().skip(1).map(|line| line.trim_start_matches("error: ").trim());
-            Err(Vec::from_iter(lines).join(" "))
-        }
-        Ended::TimedOut => Err(format!("it is silent for {} s", ANSWER_TIME.as_secs())),
-        Ended::NotStarted(error) => Err(format!("virsh cannot be run: {error}")),
-    }
+async fn connect(address: &str) -> Result<(), VirshError> {
+    let address = Some(address.to_owned());
+    Hypervisor { virsh: VIRSH.into(), address, answer_time: ANSWER_TIME }.connect().await
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 
 mod asking;
 mod disk;
+mod reporting;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -15,13 +16,14 @@ use lockstep_base::text::for_log;
 use lockstep_model::checks::{
     Check, Checklist, Demand, Finding, LITTLE_SPACE, Report, Subject, Verdict,
 };
-use serde::de::{DeserializeOwned, IgnoredAny};
-use tokio::sync::watch;
+use serde::de::DeserializeOwned;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::relay::Relay;
 use super::runner::Runner;
-use super::symptoms::{Settings, Warnings};
+use super::symptoms::Settings;
+use super::warnings::Warnings;
 use crate::api::types::MAX_VALUE;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
@@ -63,8 +65,8 @@ pub(super) struct Checker {
     disk: watch::Sender<Option<Verdict>>,
     /// The checks that have passed, each with its time.
     passed: BTreeMap<Subject, (Check, Instant)>,
-    /// The report that the cluster has.
-    sent: Option<Report>,
+    /// The results of the latest checks.
+    checked: watch::Sender<Option<Report>>,
     /// The pause before the next look at a defect.
     again: Duration,
 }
@@ -113,14 +115,21 @@ impl Checker {
             lost_keys: None,
             disk: watch::Sender::new(None),
             passed: BTreeMap::new(),
-            sent: None,
+            checked: watch::Sender::new(None),
             again: DEFECT_AGAIN,
         }
     }
 
-    /// Never ends. It also keeps the settings for `watching` up to date.
-    pub(super) async fn run(self, watching: watch::Sender<Settings>) {
-        let (demands, news) = watch::channel(Demand::default());
+    /// Never ends. It also keeps the settings for `watching` and the `demands` up to date.
+    pub(super) async fn run(
+        self,
+        watching: watch::Sender<Settings>,
+        demands: watch::Sender<Demand>,
+    ) {
+        let (news, check_again) = (demands.subscribe(), Notify::new());
+        let (checked, warnings) = (self.checked.subscribe(), self.warnings.clone());
+        let reports =
+            reporting::report(self.relay.clone(), checked, warnings, news.clone(), &check_again);
         let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
         let settings = follow_settings(self.relay.clone(), news.clone(), watching);
         let disk = disk::watch(self.folder.clone(), self.keys.is_some(), self.disk.clone());
@@ -129,20 +138,20 @@ impl Checker {
             follow(self.relay.clone(), demands),
             chores,
             settings,
-            self.check_when_due(news)
+            reports,
+            self.check_when_due(news, &check_again)
         );
     }
 
-    async fn check_when_due(mut self, mut news: watch::Receiver<Demand>) {
+    async fn check_when_due(mut self, mut news: watch::Receiver<Demand>, check_again: &Notify) {
         let mut schedule = Schedule::new(Instant::now());
         let mut leftovers = self.runner.leftovers.subscribe();
-        let mut warnings = self.warnings.subscribe();
         let mut disk = self.disk.subscribe();
         loop {
             let is_due = tokio::select! {
                 changed = timeout_at(schedule.due, news.changed()) => changed.is_err(),
                 _ = leftovers.changed() => true,
-                _ = warnings.changed() => true,
+                () = check_again.notified() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
                 _ = disk.changed() => true,
             };
@@ -152,9 +161,6 @@ impl Checker {
                 continue;
             }
             let demand = news.borrow_and_update().clone();
-            if !demand.has_report {
-                self.sent = None;
-            }
             if schedule.is_request(&demand) {
                 self.passed.clear();
             }
@@ -162,7 +168,7 @@ impl Checker {
         }
     }
 
-    /// Carries out the checks that are due, and reports. Returns the time until the next ones.
+    /// Carries out the checks that are due. Returns the time until the next ones.
     async fn check(&mut self, request: Option<String>) -> Duration {
         let clock = Clock::start();
         let asked_at = clock.unix_s();
@@ -192,16 +198,9 @@ impl Checker {
             }
         }
         let has_defect = findings.iter().any(|finding| finding.verdict.is_defect());
-        let report = shortened(Report { request, checked, left_out, findings });
-        self.again = (self.again * 2).min(DAY);
-        if self.sent.as_ref() != Some(&report) {
-            self.again = DEFECT_AGAIN;
-            let request = PeerRequest::ReportChecks(report.clone());
-            if ask::<IgnoredAny>(&self.relay, request).await.is_none() {
-                return DEFECT_AGAIN;
-            }
-            self.sent = Some(report);
-        }
+        let report = Some(Report { request, checked, left_out, findings });
+        let is_same = self.checked.send_replace(report.clone()) == report;
+        self.again = if is_same { (self.again * 2).min(DAY) } else { DEFECT_AGAIN };
         if has_defect { self.again } else { DAY }
     }
 
@@ -220,15 +219,9 @@ impl Checker {
                 subject: Subject::Service { resource },
                 verdict: Verdict::Outlives { scope },
             });
-        let warnings =
-            self.warnings.borrow().clone().into_iter().map(|((resource, _), verdict)| Finding {
-                subject: Subject::Service { resource },
-                verdict: printable(verdict),
-            });
         verdicts
             .map(|verdict| Finding { subject: Subject::Machine, verdict })
             .chain(leftovers)
-            .chain(warnings)
             .collect()
     }
 }
@@ -292,6 +285,8 @@ fn printable(mut verdict: Verdict) -> Verdict {
     | Verdict::NoAgent { why }
     | Verdict::WarmsUp { why }
     | Verdict::Unresolved { why, .. }
+    | Verdict::NoHypervisor { why }
+    | Verdict::Paused { why }
     | Verdict::LinkDown { link: why }
     | Verdict::CannotMigrate { why, .. } = &mut verdict
     {
@@ -331,7 +326,7 @@ mod tests {
             (421, "0.4", Some("1"), true, 420),
         ] {
             let (epoch, request) = (epoch.to_owned(), request.map(str::to_owned));
-            schedule.learn(Demand { epoch, request, has_report, chore: None }, at(now_s));
+            schedule.learn(Demand { epoch, request, has_report, ..Demand::default() }, at(now_s));
             assert_eq!(schedule.due, at(due_s), "at {now_s} s");
         }
     }

@@ -1,34 +1,56 @@
-//! Lets the stop of a guest succeed only after its process has ended.
+//! Attends the runs of `VirtualDomain`, with what the hypervisor and the guest's process tell.
 //!
-//! `VirtualDomain` calls a guest stopped if it cannot read the definition. Other services are left to their agents: the
-//! executor only guesses which daemons are theirs, and a failed stop gets the node fenced.
+//! That agent calls a paused guest healthy, hangs together with libvirt, and overlooks a guest whose definition it
+//! cannot read. Other services are left to their agents: the executor only guesses which daemons are theirs.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-
-use lockstep_base::process::Process;
-use tokio::sync::watch;
-use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep};
-
-use crate::host::agent::{Operation, Outcome, Pending, ResultCode, libvirt};
-
+mod migration;
+mod monitor;
+mod stop;
 #[cfg(test)]
 mod tests;
 
-/// The longest time that a process gets to end by itself after its agent's stop.
-const GRACE: Duration = Duration::from_secs(5);
-/// The least time that a process gets in all, even if the agent has used up the timeout.
-const LEAST_WAIT: Duration = Duration::from_secs(2);
-/// Pause between two looks at a process.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-/// The latest guest of each resource. A monitor that cannot find the process leaves the entry as it is.
-#[derive(Clone, Default)]
-pub(super) struct Guests(watch::Sender<BTreeMap<String, Guest>>);
+use lockstep_base::process::Process;
+use lockstep_model::checks::Demand;
+use tokio::sync::watch;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::timeout;
+
+use super::pid_files;
+use super::warnings::{Warning, Warnings};
+use crate::host::agent::libvirt::{self, Hypervisor};
+use crate::host::agent::{Operation, Outcome, Pending};
+
+/// The longest time that the hypervisor gets for an answer, and the storage for a definition.
+const ANSWER_TIME: Duration = Duration::from_secs(5);
+/// The shortest such time, for operations with short timeouts.
+const LEAST_ANSWER_TIME: Duration = Duration::from_secs(1);
+
+/// The guests of this host. Clones share them.
+#[derive(Clone)]
+pub(super) struct Guests {
+    virsh: PathBuf,
+    warnings: Warnings,
+    demands: watch::Receiver<Demand>,
+    known: Arc<Mutex<Known>>,
+}
+
+#[derive(Default)]
+struct Known {
+    /// The latest guest of each resource. A monitor that cannot read the definition leaves the entry as it is.
+    guests: BTreeMap<String, Guest>,
+    /// What the latest monitor of each resource had to warn of.
+    warnings: BTreeMap<String, Warning>,
+    /// The task that warns of a silent hypervisor until it answers.
+    silence: JoinSet<()>,
+}
 
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Guest {
+struct Guest {
     /// The path of its definition.
     config: String,
     /// Its name in libvirt.
@@ -36,68 +58,92 @@ pub(super) struct Guest {
     process: Process,
 }
 
+/// One run of the agent for a guest.
+pub(super) struct GuestRun {
+    guests: Guests,
+    operation: Operation,
+    hypervisor: Hypervisor,
+    /// Makes the guest's monitor due.
+    hasten: Box<dyn Fn() + Send + Sync>,
+}
+
 impl Guests {
-    /// Remembers the process in a guest's pid file, if it is that guest's QEMU. This may block.
-    pub(super) fn note(&self, monitor: &Operation, name: &str, process: Process) {
-        let Some(config) = monitor.parameter("config") else { return };
-        let guest = Guest { config: config.to_owned(), name: name.to_owned(), process };
-        // Reading the arguments waits for a lock of the process, so not every monitor does it.
-        let is_known = self.0.borrow().get(&monitor.resource) == Some(&guest);
-        if !is_known && libvirt::stop_ends_process(monitor) && guest.runs() {
-            self.0.send_modify(|all| {
-                all.retain(|_, known| known.process.is_alive());
-                all.insert(monitor.resource.clone(), guest);
-            });
+    pub(super) fn new(warnings: Warnings, demands: watch::Receiver<Demand>) -> Self {
+        Self { virsh: libvirt::VIRSH.into(), warnings, demands, known: Arc::default() }
+    }
+
+    /// The run of an operation, if its guest is a process of QEMU on this host.
+    pub(super) fn run_of(
+        &self,
+        operation: &Operation,
+        hasten: impl Fn() + Send + Sync + 'static,
+    ) -> Option<GuestRun> {
+        // A hypervisor that uses up a monitor's timeout has to be noticed within that time.
+        let share = Duration::from_millis(operation.timeout_ms / 3);
+        let hypervisor = Hypervisor {
+            virsh: self.virsh.clone(),
+            address: libvirt::address(operation).map(str::to_owned),
+            answer_time: share.clamp(LEAST_ANSWER_TIME, ANSWER_TIME),
+        };
+        libvirt::runs_local_qemu(operation).then(|| GuestRun {
+            guests: self.clone(),
+            operation: operation.clone(),
+            hypervisor,
+            hasten: Box::new(hasten),
+        })
+    }
+
+    /// Ends the warnings that no monitor would renew or end.
+    pub(super) fn retain_warnings(&self, is_monitored: impl Fn(&str) -> bool) {
+        self.known().warnings.retain(|resource, _| is_monitored(resource));
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl GuestRun {
+    /// Waits for the agent's `call`, and returns the outcome that counts.
+    pub(super) async fn attend(self, order: String, call: Pending<Outcome>) -> Outcome {
+        match self.operation.task.as_str() {
+            "monitor" => self.monitor(call).await,
+            "stop" => self.stop(call).await,
+            "migrate_to" => self.migrate(&order, call).await,
+            _ => call.await,
         }
     }
 
-    /// The guest that an operation stops. With another definition, the resource means another guest.
-    pub(super) fn stopped_by(&self, operation: &Operation) -> Option<Guest> {
-        let guest = self.0.borrow().get(&operation.resource)?.clone();
-        let is_same = operation.parameter("config") == Some(&guest.config);
-        (operation.task == "stop" && is_same && libvirt::stop_ends_process(operation))
-            .then_some(guest)
+    /// The guest, if its process lives.
+    async fn find(&self) -> Option<Guest> {
+        if let Some(guest) = self.latest().filter(|guest| guest.process.is_running()) {
+            return Some(guest);
+        }
+        let operation = self.operation.clone();
+        let search = spawn_blocking(move || {
+            let (name, process) = process_of(&operation)?;
+            let config = operation.parameter("config")?.to_owned();
+            Some(Guest { config, name, process }).filter(Guest::runs)
+        });
+        let guest = timeout(self.hypervisor.answer_time, search).await.ok()?.ok()??;
+        self.guests.known().guests.insert(self.operation.resource.clone(), guest.clone());
+        Some(guest)
+    }
+
+    /// The guest that was found last. With another definition, the resource means another guest.
+    fn latest(&self) -> Option<Guest> {
+        let guest = self.guests.known().guests.get(&self.operation.resource)?.clone();
+        (self.operation.parameter("config") == Some(&guest.config)).then_some(guest)
+    }
+
+    fn forget(&self) {
+        self.guests.known().guests.remove(&self.operation.resource);
     }
 }
 
 impl Guest {
-    /// Carries out a stop. A process that outlives the agent's success gets SIGTERM, as from the `virsh destroy` with which
-    /// the agent ends any guest that stays. Failing instead would end all guests of the host.
-    pub(super) async fn stop(self, call: Pending<Outcome>, timeout_ms: u64) -> Outcome {
-        let began = Instant::now();
-        let outcome = call.await;
-        let left =
-            Duration::from_millis(timeout_ms).saturating_sub(began.elapsed()).max(LEAST_WAIT);
-        let grace = GRACE.min(left / 2);
-        if outcome.code.effective() != ResultCode::OK || self.ends_within(grace).await {
-            return outcome;
-        }
-        let (guest, process) = (&self.name, self.process.id);
-        tracing::warn!(guest, process, "the agent has not stopped its guest: sending SIGTERM");
-        self.process.terminate();
-        if self.ends_within(left.saturating_sub(grace)).await {
-            return outcome;
-        }
-        Outcome::error(format!(
-            "the agent calls {guest} stopped, but its process {process} still runs"
-        ))
-        .with_output(outcome.output.as_bytes())
-    }
-
-    async fn ends_within(&self, time: Duration) -> bool {
-        let began = Instant::now();
-        loop {
-            // The last look comes after the limit, also if the executor has paused.
-            let (guest, is_last) = (self.clone(), began.elapsed() >= time);
-            let has_ended = spawn_blocking(move || !guest.runs()).await.unwrap_or(false);
-            if has_ended || is_last {
-                return has_ended;
-            }
-            sleep(LOOK_EVERY).await;
-        }
-    }
-
     /// Whether the process runs this guest. One that is exiting has no arguments, while it may free its memory for minutes.
+    /// Reading them waits for a lock of the process.
     fn runs(&self) -> bool {
         let arguments = std::fs::read(format!("/proc/{}/cmdline", self.process.id));
         let is_name = |argument: &str| {
@@ -106,4 +152,12 @@ impl Guest {
         String::from_utf8_lossy(&arguments.unwrap_or_default()).split('\0').any(is_name)
             && self.process.is_running()
     }
+}
+
+/// The name in a guest's definition, and the running process that libvirt's pid file names. This may block.
+pub(super) fn process_of(operation: &Operation) -> Option<(String, Process)> {
+    let file = libvirt::pid_file(operation)?;
+    let process = Process::of(pid_files::named_by(&file)?);
+    let name = file.file_stem()?.to_str()?.to_owned();
+    process.is_running().then_some((name, process))
 }

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
-use super::guests::Guest;
+use super::guests::GuestRun;
 use super::leftovers::{self, Force, Leftovers};
 use super::logins::Logins;
 use super::shell::Event;
@@ -30,12 +30,12 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    /// Starts a run, in which the process of `guest` has to end. `began_at` is the time in seconds since the epoch.
+    /// Starts a run. `began_at` is the time in seconds since the epoch.
     pub(super) fn start(
         &self,
         start: StartRun,
         force: Force,
-        guest: Option<Guest>,
+        guest: Option<GuestRun>,
         began_at: i64,
     ) -> Cancel {
         let StartRun { run, order, operation, fencing } = start;
@@ -58,7 +58,7 @@ impl Runner {
             }
         };
         let ended = match guest {
-            Some(guest) => Box::pin(guest.stop(ended, operation.timeout_ms)),
+            Some(guest) => Box::pin(guest.attend(order.clone(), ended)),
             None => ended,
         };
         let ended = self.clone().in_turn(operation.clone(), force, ended);

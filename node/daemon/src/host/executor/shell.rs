@@ -12,6 +12,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::lock::{FolderLock, LockError};
 use lockstep_consensus::tls::Credentials;
+use lockstep_model::checks::Demand;
 use lockstep_model::executor::{Effects, Executor, Identity, Input, RunId, StartRun};
 use lockstep_model::orders::tenure::{End, Reaction};
 use lockstep_model::orders::{ConnectionId, FromExecutor, Outcome};
@@ -234,7 +235,7 @@ async fn run_tenure(
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
     let (files, warnings) = (shell.files.clone(), shell.watcher.warnings());
     let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warnings);
-    let checks = checker.run(shell.watching.clone());
+    let checks = checker.run(shell.watching.clone(), shell.demands.clone());
     let mut scrub = Scrub::new(folder);
     let _checks = AbortOnDrop(tokio::spawn(checks).abort_handle());
     let mut looks = tokio::time::interval(LOOK_AT_LOAD);
@@ -360,6 +361,7 @@ struct Shell {
     runner: Runner,
     watcher: Watcher,
     watching: watch::Sender<symptoms::Settings>,
+    demands: watch::Sender<Demand>,
     clock: Clock,
     running: BTreeMap<RunId, Cancel>,
     connections: BTreeMap<ConnectionId, Outlet>,
@@ -407,6 +409,7 @@ impl Shell {
             events: events.clone(),
         };
         let (agents, watching) = (Agents::new(site.clone()), watch::Sender::default());
+        let demands = watch::Sender::default();
         Self {
             core,
             store,
@@ -430,8 +433,9 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            watcher: Watcher::start(agents, watching.subscribe()),
+            watcher: Watcher::start(agents, watching.subscribe(), demands.subscribe()),
             watching,
+            demands,
         }
     }
 
@@ -519,7 +523,7 @@ impl Shell {
     fn start(&mut self, start: StartRun) {
         self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
-        let guest = self.watcher.guest_for(&start.operation);
+        let guest = self.watcher.guest_run(&start.operation);
         self.running.insert(start.run, self.runner.start(start, force, guest, self.clock.unix_s()));
     }
 

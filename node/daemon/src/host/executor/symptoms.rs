@@ -1,16 +1,14 @@
 //! Watches what services consist of, so that a failure need not wait for the next monitor.
 //!
 //! A symptom only makes a monitor due. The agent still decides, so a wrong symptom costs one monitor, and a missed one
-//! is found by polling. Only a health check decides by itself, and a guest's process that [outlives its stop](super::guests).
+//! is found by polling. Only a health check decides by itself, and [the hypervisor of a guest](super::guests).
 
 mod health_checks;
 mod held_failures;
 mod host_addresses;
 mod kernel;
 mod local_faults;
-mod pid_files;
 mod processes;
-mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -18,7 +16,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::process::Process;
-use lockstep_model::checks::{Verdict, is_libvirt};
+use lockstep_model::checks::{Demand, Verdict, is_libvirt};
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input, RunId, StartRun};
 use lockstep_model::orders::OrderKey;
@@ -32,10 +30,9 @@ use self::health_checks::HealthChecks;
 use self::held_failures::HeldFailures;
 use self::kernel::DeadAddresses;
 use self::local_faults::LocalFaults;
-pub(super) use self::warnings::Warnings;
-use self::warnings::{Topic, Warning};
-use super::guests::{Guest, Guests};
+use super::guests::{GuestRun, Guests};
 use super::leftovers::Force;
+use super::warnings::{Topic, Warning, Warnings};
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
 
 /// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
@@ -129,9 +126,13 @@ pub(super) struct Watcher {
 }
 
 impl Watcher {
-    pub(super) fn start(agents: Agents, settings: watch::Receiver<Settings>) -> Self {
+    pub(super) fn start(
+        agents: Agents,
+        settings: watch::Receiver<Settings>,
+        demands: watch::Receiver<Demand>,
+    ) -> Self {
         let (send, symptoms) = mpsc::channel(MAX_WAITING);
-        let reporter = Reporter(send);
+        let (reporter, warnings) = (Reporter(send), Warnings::default());
         let (dead, dead_addresses) = watch::channel(DeadAddresses::new());
         Self {
             _of_kernel: kernel::watch(&reporter, dead),
@@ -140,10 +141,10 @@ impl Watcher {
             symptoms,
             settings,
             health_checks: HealthChecks::default(),
-            guests: Guests::default(),
+            guests: Guests::new(warnings.clone(), demands),
             held_failures: HeldFailures::default(),
             local_faults: LocalFaults::default(),
-            warnings: Warnings::default(),
+            warnings,
             dead_addresses,
             unreachable: BTreeMap::new(),
             unresponsive: BTreeSet::new(),
@@ -238,6 +239,7 @@ impl Watcher {
     /// Begins and ends health checks, after a step of the core. Returns the inputs that it has to take.
     pub(super) fn follow(&mut self, core: &Executor) -> Vec<Input> {
         self.warn_of_dead_links(core);
+        self.guests.retain_warnings(|guest| core.running_services().any(|(it, _)| it == guest));
         self.health_checks.follow(core, &self.settings.borrow(), &self.reporter.0, &self.warnings)
     }
 
@@ -271,15 +273,15 @@ impl Watcher {
         }
     }
 
-    /// The guest whose process has to end in this run.
-    pub(super) fn guest_for(&self, operation: &Operation) -> Option<Guest> {
-        self.guests_for(operation)?.stopped_by(operation)
-    }
-
-    /// The known guests, unless the agent's answer alone counts for this resource.
-    fn guests_for(&self, Operation { resource, agent, .. }: &Operation) -> Option<&Guests> {
+    /// The run of a guest's operation, unless the agent's answer alone counts. Following a migration changes no answer.
+    pub(super) fn guest_run(&self, operation: &Operation) -> Option<GuestRun> {
+        let Operation { resource, agent, task, .. } = operation;
         let is_off = self.settings.borrow().get(base_name(resource)).is_some_and(|it| it.is_off);
-        (is_libvirt(agent) && !is_off && !self.agents.is_played(agent)).then_some(&self.guests)
+        if !is_libvirt(agent) || self.agents.is_played(agent) || is_off && task != "migrate_to" {
+            return None;
+        }
+        let on_end = self.on_end(resource);
+        self.guests.run_of(operation, move || on_end(Ending::Abrupt))
     }
 
     pub(super) fn run_begins(&mut self, start: &StartRun) {
@@ -295,9 +297,7 @@ impl Watcher {
         } else if is_libvirt(agent) {
             // Its process need not begin during any run of the agent.
             if operation.interval_ms > 0 {
-                let guests = self.guests_for(operation).cloned().unwrap_or_default();
-                let watch =
-                    processes::watch_guest(operation.clone(), guests, self.on_end(resource));
+                let watch = processes::watch_guest(operation.clone(), self.on_end(resource));
                 self.of_processes.insert(resource.clone(), JoinSet::from_iter([watch]));
             }
         } else if operation.changes_state() {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_model::checks::{
-    ASKING, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, Verdict,
+    ASKING, CANCEL, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, Verdict,
 };
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
-use lockstep_model::cluster::nodes::unsteady::{STALLED, UNWRITABLE, disk_mark};
+use lockstep_model::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE, disk_mark};
+use lockstep_model::cluster::plans::transition::Progress;
 use lockstep_model::watching;
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
@@ -106,12 +107,20 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let (cib, epoch) = (cluster.cib(), cluster.epoch().to_string());
     let requests: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REQUEST).collect();
     let reports: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REPORT).collect();
+    let cancelled: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, CANCEL).collect();
+    let is_open = |order: &&str| {
+        cluster.transition().is_some_and(|plan| {
+            let mut open = plan.ready().filter(|at| plan.progress(*at) == Progress::Waiting);
+            open.any(|at| plan.order_of(at).to_string() == *order)
+        })
+    };
     let demand = |node: &String| Demand {
         epoch: epoch.clone(),
         // An executor that has just started answers a request at once, and so takes back the mark of the one before it.
         request: requests.get(node.as_str()).copied().or(disk_mark(cib, node)).map(str::to_owned),
         has_report: reports.contains_key(node.as_str()),
         chore: Chore::of(cluster.rollout(), node),
+        cancelled: cancelled.get(node.as_str()).copied().filter(is_open).map(str::to_owned),
     };
     cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
 }
@@ -154,21 +163,22 @@ pub(crate) async fn device_turn(
     }
 }
 
-/// Replicates a node's report. The plans only get to see whether its disk works.
+/// Replicates a node's report. The plans only get to see whether its disk and its hypervisor work.
 pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Option<Answer> {
     let text = serde_json::to_string(report).ok()?;
     change::check(&[], Some(&text)).ok()?;
-    let wanted = report.findings.iter().find_map(|finding| match finding.verdict {
-        Verdict::CannotWrite { .. } => Some(UNWRITABLE),
-        Verdict::DiskPauses => Some(STALLED),
+    let cause = report.findings.iter().find_map(|finding| match finding.verdict {
+        Verdict::CannotWrite { .. } => Some((UNWRITABLE, "true")),
+        Verdict::DiskPauses => Some((STALLED, "true")),
+        Verdict::NoHypervisor { .. } => Some((STALLED, BY_HYPERVISOR)),
         _ => None,
     });
-    let node = node.to_owned();
+    let (node, wanted) = (node.to_owned(), cause.map(|(mark, _)| mark));
     let asked = node.clone();
     let present = core.ask(move |view| disk_mark(view.cluster().cib(), &asked)).await?;
     for mark in present.into_iter().chain(wanted).filter(|_| present != wanted) {
         let (node, name, lifetime) = (node.clone(), mark.to_owned(), Lifetime::Transient);
-        let value = (Some(mark) == wanted).then(|| "true".to_owned());
+        let value = cause.filter(|_| Some(mark) == wanted).map(|(_, value)| value.to_owned());
         core.submit(Command::SetAttribute { node, name, value, lifetime }).await.ok()?;
     }
     let name = REPORT.to_owned();

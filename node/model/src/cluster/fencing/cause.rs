@@ -7,7 +7,7 @@ use lockstep_engine::parse::{Document, Limits, SharedText};
 
 use super::records::FencingRecord;
 use crate::cluster::Cluster;
-use crate::cluster::nodes::unsteady::{STALLED, UNWRITABLE};
+use crate::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE};
 use crate::cluster::status::{self, attributes, fencing_request};
 use crate::cluster::view::{self, Role};
 
@@ -79,9 +79,9 @@ impl BeforeFencing {
     #[doc(hidden)]
     pub fn had_bad_disk(&self, node: &str) -> bool {
         self.inputs().any(|cib| {
-            [UNWRITABLE, STALLED]
-                .iter()
-                .any(|mark| attributes::of_last_life(&cib, node, mark).is_some())
+            [UNWRITABLE, STALLED].iter().any(|mark| {
+                attributes::of_last_life(&cib, node, mark).is_some_and(|it| it != BY_HYPERVISOR)
+            })
         })
     }
 

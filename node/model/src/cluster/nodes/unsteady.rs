@@ -28,9 +28,14 @@ pub const IMPAIRED: &str = "#impaired";
 #[doc(hidden)]
 pub const UNWRITABLE: &str = "#unwritable";
 
-/// The transient attribute of a worker whose disk does not answer. That is mostly over soon, so it is not emptied.
+/// The transient attribute of a worker whose disk does not answer, or of a host whose hypervisor does not. That is mostly
+/// over soon, so the node is not emptied.
 #[doc(hidden)]
 pub const STALLED: &str = "#stalled";
+
+/// The value of [`STALLED`] if the hypervisor is the cause.
+#[doc(hidden)]
+pub const BY_HYPERVISOR: &str = "hypervisor";
 
 const HINDRANCES: [&str; 3] = [UNWRITABLE, STALLED, IMPAIRED];
 
@@ -63,7 +68,7 @@ pub fn impaired(cib: &Document) -> impl Iterator<Item = &str> {
     with_attribute(cib, IMPAIRED)
 }
 
-/// The mark that a node has because of its executor's disk.
+/// The mark that a node has because of its executor's disk, or its hypervisor.
 #[doc(hidden)]
 pub fn disk_mark(cib: &Document, node: &str) -> Option<&'static str> {
     [UNWRITABLE, STALLED].into_iter().find(|mark| attributes::transient(cib, node, mark).is_some())

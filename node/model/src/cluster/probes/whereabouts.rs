@@ -27,7 +27,7 @@ use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::kind::{Effect, Kind};
 use crate::cluster::plans::policy::guarded;
-use crate::cluster::{Cluster, attributes, status};
+use crate::cluster::{Cluster, status};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 
 /// The number of times that the nodes are asked if both ends of a migration may have the resource. A hypervisor needs
@@ -184,13 +184,8 @@ impl Cluster {
         };
         // An agent that is still running may yet complete the migration.
         let is_over = !outcome.is_unkillable();
-        let wants_recovery =
-            meta(action, "on_fail").is_none_or(|it| it.eq_ignore_ascii_case("restart"));
-        // A resource that was to stay has failed for the second time. Something stronger wants it away.
-        let can_stay = attributes::shutdown_asked(&self.cib, source).is_none()
-            && !marks::has_stay(&self.cib, source, name);
-        if is_over && wants_recovery && can_stay && self.policy.migratable(&self.cib).contains(name)
-        {
+        let can_stay = marks::wants_recovery(action) && marks::may_stay(&self.cib, source, name);
+        if is_over && can_stay && self.policy.migratable(&self.cib).contains(name) {
             self.mark_stay(name, source, target, outcome);
             let (source, target) = (source.to_owned(), target.to_owned());
             self.open_inquiry(name, Doubt::FailedMigration { source, target });

@@ -21,8 +21,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::host_addresses::HostAddresses;
-use super::warnings::{Topic, Warning, Warnings};
 use super::{Settings, Symptom};
+use crate::host::executor::warnings::{Topic, Warning, Warnings};
 
 #[derive(Default)]
 pub(super) struct HealthChecks {

@@ -9,7 +9,7 @@ use lockstep_model::checks::Verdict;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
-use super::warnings::Warning;
+use crate::host::executor::warnings::Warning;
 
 /// Pause between a look-up that has failed and the next one, unless a request fails first.
 const RETRY: Duration = Duration::from_secs(10);
@@ -81,8 +81,8 @@ mod tests {
 
     use tokio::task::JoinSet;
 
-    use super::super::warnings::{Topic, Warnings};
     use super::*;
+    use crate::host::executor::warnings::{Topic, Warnings};
 
     #[tokio::test(start_paused = true)]
     async fn a_failed_look_up_is_a_warning_and_keeps_the_last_addresses() {

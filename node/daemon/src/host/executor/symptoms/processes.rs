@@ -16,9 +16,9 @@ use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use tokio::io::Interest;
 use tokio::task::spawn_blocking;
 
-use super::{pid_files, pollable};
-use crate::host::agent::{Ending, Operation, libvirt};
-use crate::host::executor::guests::Guests;
+use super::pollable;
+use crate::host::agent::{Ending, Operation};
+use crate::host::executor::{guests, pid_files};
 
 /// Upper bound on the processes that are watched for one run of an agent.
 const MAX_WATCHED: usize = 16;
@@ -53,16 +53,11 @@ pub(super) async fn watch_left_by(agent: Process, paths: Vec<PathBuf>, on_end: i
     }
 }
 
-/// Notes the process of a guest in `guests`, and calls `on_end` when it ends.
-pub(super) async fn watch_guest(monitor: Operation, guests: Guests, on_end: impl Fn(Ending)) {
-    let find = move || {
-        let file = libvirt::pid_file(&monitor)?;
-        let guest = Some(Process::of(pid_files::named_by(&file)?)).filter(|it| it.is_running())?;
-        guests.note(&monitor, file.file_stem()?.to_str()?, guest);
-        Some(guest)
-    };
+/// Calls `on_end` when the process of a guest ends.
+pub(super) async fn watch_guest(monitor: Operation, on_end: impl Fn(Ending)) {
+    let find = move || guests::process_of(&monitor);
     // The monitor that is beginning finds a guest that has ended before.
-    let Ok(Some(guest)) = spawn_blocking(find).await else { return };
+    let Ok(Some((_, guest))) = spawn_blocking(find).await else { return };
     match end_of(guest).await {
         Ok(()) => on_end(Ending::Abrupt),
         Err(error) => tracing::warn!(%error, "cannot watch a guest's process"),

@@ -5,12 +5,15 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::assign::STAYS;
 use lockstep_engine::config::Role;
+use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::{Input, plan};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::plans::action::{meta, resource};
+use crate::cluster::plans::policy::guarded;
 use crate::cluster::{Cluster, attributes, event, status};
 use crate::edit::is_true;
 use crate::orders::Outcome;
@@ -76,8 +79,30 @@ fn remove(cib: &mut Document, prefix: &str, node: &str, resource: &str) -> bool 
     attributes::set_transient(cib, node, &format!("{prefix}{resource}"), None)
 }
 
-pub(super) fn has_stay(cib: &Document, node: &str, resource: &str) -> bool {
-    attributes::transient(cib, node, &format!("{STAYS}{resource}")).is_some()
+/// Whether a failed migration may leave a resource on a node. If it was to stay already, something stronger wants it away.
+pub(super) fn may_stay(cib: &Document, node: &str, resource: &str) -> bool {
+    attributes::shutdown_asked(cib, node).is_none()
+        && attributes::transient(cib, node, &format!("{STAYS}{resource}")).is_none()
+}
+
+/// Whether a resource would keep running on its node if its migration from there failed now.
+#[doc(hidden)]
+pub fn could_stay(cib: &Document, node: &str, name: &str, now: Timestamp) -> bool {
+    let is_planned = |cib: &Document, is_meant: fn(&GraphAction) -> bool| {
+        let graph = guarded(|| plan(&Input { cib, now }).ok()).flatten().map(|it| it.graph);
+        let mut actions = graph.iter().flat_map(|graph| &graph.synapses).map(|it| &it.action);
+        actions.any(|action| resource(action) == Some(name) && is_meant(action))
+    };
+    let mut marked = cib.clone();
+    set(&mut marked, STAYS, node, name, &());
+    may_stay(cib, node, name)
+        && !is_planned(cib, |it| it.to_task() == Task::MigrateTo && !wants_recovery(it))
+        && !is_planned(&marked, |it| it.to_task() == Task::Stop)
+}
+
+/// Whether `on-fail` leaves the failure of a migration to the cluster.
+pub(super) fn wants_recovery(migration: &GraphAction) -> bool {
+    meta(migration, "on_fail").is_none_or(|it| it.eq_ignore_ascii_case("restart"))
 }
 
 /// Removes the marks of a resource on a node. Returns whether there were any.

@@ -1,30 +1,36 @@
-//! The warnings about running services that this node shows in `status`.
+//! The warnings about this machine and its running services that it shows in `status`.
 
 use std::collections::BTreeMap;
 
-use lockstep_model::checks::Verdict;
+use lockstep_model::checks::{Subject, Verdict};
 use tokio::sync::watch;
 
-/// The source of a warning. A service has at most one warning from each.
+/// The source of a warning. A subject has at most one warning from each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::host::executor) enum Topic {
+pub(super) enum Topic {
     WarmUp,
     Name,
     Link,
+    Guest,
+    Migration,
 }
 
-/// The present warnings, by resource and topic.
-pub(in crate::host::executor) type Warnings = watch::Sender<BTreeMap<(String, Topic), Verdict>>;
+/// The present warnings, by subject and topic.
+pub(super) type Warnings = watch::Sender<BTreeMap<(Subject, Topic), Verdict>>;
 
 /// The place of one warning. The warning ends with this value.
 pub(super) struct Warning {
-    key: (String, Topic),
+    key: (Subject, Topic),
     all: Warnings,
 }
 
 impl Warning {
     pub(super) fn new(all: &Warnings, resource: &str, topic: Topic) -> Self {
-        Self { key: (resource.to_owned(), topic), all: all.clone() }
+        Self { key: (Subject::Service { resource: resource.to_owned() }, topic), all: all.clone() }
+    }
+
+    pub(super) fn of_machine(all: &Warnings, topic: Topic) -> Self {
+        Self { key: (Subject::Machine, topic), all: all.clone() }
     }
 
     pub(super) fn raise(&self, verdict: Verdict) {
