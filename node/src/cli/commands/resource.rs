@@ -1,5 +1,7 @@
 //! `lockstep resource`: one module per group of subcommands.
 
+mod add_guest;
+mod cancel_migration;
 mod create;
 mod defaults;
 mod delete;
@@ -53,6 +55,14 @@ enum Command {
         lockstep resource create vip ocf:heartbeat:IPaddr2 ip=10.0.0.7 --group web\n  \
         lockstep resource create db ocf:heartbeat:pgsql --promotable")]
     Create(create::CreateArgs),
+    /// Add a guest of libvirt from its definition, with its needs, and let it migrate live
+    ///
+    /// The definition must have the same path on all hosts. The guest prefers hosts on which the resource `hypervisor`
+    /// runs, if there is one.
+    #[command(after_help = "Examples:\n  \
+        lockstep resource add-guest /srv/vm/db.xml --wait\n  \
+        lockstep resource add-guest /srv/vm/app.xml migration_transport=tls --option priority=10")]
+    AddGuest(add_guest::Args),
     /// Change a resource: its parameters, options and timeouts
     ///
     /// An empty value removes a setting, so that its default applies.
@@ -86,6 +96,11 @@ enum Command {
     /// Remove the constraints made by `move` and `ban`
     #[command(after_help = "Example: lockstep resource clear db")]
     Clear(place::ClearArgs),
+    /// Cancel the live migration of a libvirt guest, and keep the guest running on its host
+    ///
+    /// The cluster tries again after `cleanup`, unless `clear` has taken the move back.
+    #[command(after_help = "Example: lockstep resource cancel-migration db")]
+    CancelMigration(cancel_migration::Args),
     /// Let a disabled resource run again, and its group or clone (removes `target-role`)
     #[command(after_help = "Example: lockstep resource enable web --wait")]
     Enable(role::Args),
@@ -129,6 +144,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::List(arguments) => show::list(&arguments),
         Command::Show(arguments) => show::show(&arguments),
         Command::Create(arguments) => create::run(&arguments),
+        Command::AddGuest(arguments) => add_guest::run(&arguments),
         Command::Update(arguments) => update::run(&arguments),
         Command::Defaults(arguments) => defaults::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
@@ -137,6 +153,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::Move(arguments) => place::move_to(&arguments),
         Command::Ban(arguments) => place::ban(&arguments),
         Command::Clear(arguments) => place::clear(&arguments),
+        Command::CancelMigration(arguments) => cancel_migration::run(&arguments),
         Command::Enable(arguments) => role::run(arguments, Operation::Start),
         Command::Disable(arguments) => role::run(arguments, Operation::Stop),
         Command::Manage(arguments) => role::run(arguments, Operation::Manage),

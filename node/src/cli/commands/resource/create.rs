@@ -153,7 +153,11 @@ pub(super) fn set_needs(cib: &mut Document, id: &str, needs: &[Amount]) -> Outco
 }
 
 /// Changes the operations of a new resource.
-fn set_operations(cib: &mut Document, id: &str, settings: &[OperationSetting]) -> Outcome {
+pub(super) fn set_operations(
+    cib: &mut Document,
+    id: &str,
+    settings: &[OperationSetting],
+) -> Outcome {
     let resource = find(cib, id)?;
     for setting in settings {
         operation::set(cib, resource, setting).map_err(|why| Failure::new(Exit::Usage, why))?;
