@@ -120,7 +120,12 @@ impl<'t> Dependents<'t> {
                 }
             }
         }
-        actions.retain(|action| action.key != self.plan.action(running).key);
+        let running = self.plan.action(running);
+        // The rest of a migration is not other work, and its resource is up meanwhile.
+        let migrates = resource(running).filter(|_| running.to_task() == Task::MigrateTo);
+        actions.retain(|it| {
+            it.key != running.key && migrates.is_none_or(|own| resource(it) != Some(own))
+        });
         actions
     }
 }

@@ -137,7 +137,9 @@ impl GuestRun {
     }
 
     fn forget(&self) {
-        self.guests.known().guests.remove(&self.operation.resource);
+        if self.latest().is_some() {
+            self.guests.known().guests.remove(&self.operation.resource);
+        }
     }
 }
 
