@@ -59,7 +59,7 @@ pub(super) struct Args {
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { definition: path, name, force, then, .. } = arguments;
-    let unusable = |why: String| Failure::new(Exit::Usage, format!("{}: {why}", path.display()));
+    let unusable = |why: String| Failure::new(Exit::BadData, format!("{}: {why}", path.display()));
     let path = std::path::absolute(path).map_err(|error| unusable(error.to_string()))?;
     let definition = Definition::read(&path).map_err(|why| unusable(why.to_string()))?;
     let needs = needs(&definition).map_err(unusable)?;
@@ -69,7 +69,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         provider: Some("heartbeat".into()),
         kind: "VirtualDomain".into(),
     };
-    let metadata = agents::checked(agent)?;
+    let metadata = agents::described(agent)?;
     let mut parameters = default_parameters(&path, &metadata);
     parameters.extend(pairs(&arguments.parameters)?);
     let mut options = BTreeMap::from([("allow-migrate".into(), "true".into())]);
