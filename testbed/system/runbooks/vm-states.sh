@@ -58,9 +58,11 @@ done
 
 say "I/O errors pause a guest"
 printf '%s\n' '[inject-error]' 'event = "read_aio"' 'errno = "5"' 'once = "on"' >"$shared/errors"
+# Without a geometry, QEMU would read the first sector itself, and use the error up.
 define web 1 16 -drive if=none,id=bad,format=raw,readonly=on,rerror=stop,file=blkdebug:/srv/vm/errors:/srv/vm/halt.img \
-    -device virtio-blk-pci,drive=bad,bootindex=0,addr=0x10
+    -device virtio-blk-pci,drive=bad,bootindex=0,addr=0x10,cyls=2,heads=16,secs=63
 add_guest web
+await is_in_state "$(hosts_of web)" web paused
 await status_says 'web is paused on n.: .*I/O error'
 on "$(hosts_of web)" virsh -q resume web
 await is_quiet_about 'web is paused'
