@@ -24,6 +24,7 @@
 //! | `node.rs` | `crm_node`, `pacemakerd`, and what daemons say of themselves |
 //! | `options.rs` | which options are there? |
 //! | `pairs.rs` | name-value pairs of the configuration |
+//! | `replaced.rs` | options that Lockstep lacks, and their replacements |
 //! | `report.rs` | `crm_report` |
 //! | `resource/` | `crm_resource` |
 //! | `rule.rs` | `crm_rule` |
@@ -52,6 +53,7 @@ mod node;
 mod options;
 mod pairs;
 mod place;
+mod replaced;
 mod report;
 mod resource;
 mod rule;

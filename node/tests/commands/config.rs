@@ -75,3 +75,14 @@ fn the_configuration_is_edited_checked_and_never_half_taken() {
     cluster.ok(&format!("lockstep config replace {path}"));
     cluster.prints("lockstep config show", "validate-with=\"pacemaker-3.0\"");
 }
+
+#[test]
+fn a_saved_cib_is_pushed_again_although_the_status_has_changed() {
+    let cluster = TestCluster::shop();
+    let configuration = || cluster.ok("cibadmin --query --scope configuration");
+    let before = configuration();
+    cluster.ok("cibadmin --query >saved.xml && attrd_updater -N n1 -n later -U 1");
+    cluster.ok("cibadmin --replace --xml-file saved.xml");
+    assert_eq!(configuration(), before);
+    cluster.prints("attrd_updater -N n1 -n later -Q", r#"value="1""#);
+}

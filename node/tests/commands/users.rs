@@ -26,6 +26,20 @@ fn other_users_see_the_cluster_and_neither_read_its_configuration_nor_change_it(
     };
     let looked = as_nobody(&["status"]);
     assert!(looked.status.success(), "{looked:?}");
+    for (line, part) in [
+        ("crm_mon -1", "db"),
+        ("crm_mon -s", "CLUSTER OK: "),
+        ("crm_resource --locate -r db", "is running on"),
+    ] {
+        let mut words = line.split(' ');
+        let mut tool = Command::new(&program);
+        tool.arg0(words.next().expect("a name")).args(words).uid(65534);
+        let shown = tool
+            .env("LOCKSTEP_API", cluster.local.controllers[0].api.to_string())
+            .output()
+            .unwrap();
+        assert!(String::from_utf8_lossy(&shown.stdout).contains(part), "{line}: {shown:?}");
+    }
     for arguments in [
         ["resource", "disable", "db"].as_slice(),
         &["resource", "cleanup", "db"],

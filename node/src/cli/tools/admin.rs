@@ -23,7 +23,7 @@ pub(super) struct Args {
     #[command(flatten)]
     common: Common,
     /// The node that leads
-    #[arg(short = 'D', long)]
+    #[arg(short = 'D', long, alias = "dc_lookup")]
     dc_lookup: bool,
     /// What the controller of a node does
     #[arg(short = 'S', long, value_name = "NODE")]
@@ -96,7 +96,7 @@ pub(super) fn run(arguments: &Args, answer: &mut Answer) -> Outcome {
 /// Lists the nodes of these kinds, which are separated by commas.
 fn list_nodes(arguments: &Args, kinds: &str, answer: &mut Answer) -> Outcome {
     let wanted = |kind: &str| kinds == "all" || kinds.split(',').any(|one| one == kind);
-    let mut nodes = nodes(&arguments.place.store()?.cib()?)?;
+    let mut nodes = nodes(&arguments.place.store()?.state()?)?;
     nodes.retain(|(kind, ..)| wanted(kind));
     let lines = nodes.iter().map(|(kind, id, name)| {
         if arguments.bash_export {

@@ -2,15 +2,42 @@
 
 use std::ffi::OsString;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgAction, Parser};
 use lockstep_base::exit::Exit;
 
 use super::answer::Answer;
+use super::replaced;
 use crate::cli::shared::failure::Failure;
 
 /// The name under which a fuzzer calls a tool that must not act.
 pub(super) const ONLY_PARSE: &str = "only-parse";
+
+/// Pacemaker's options for the parts of a tool's help. Each of them prints all of it here.
+const HELP_PARTS: [&str; 22] = [
+    "help-additional",
+    "help-advanced",
+    "help-artifact",
+    "help-command",
+    "help-commands",
+    "help-data",
+    "help-definition",
+    "help-deprecated",
+    "help-display",
+    "help-fence",
+    "help-locations",
+    "help-modes",
+    "help-modifiers",
+    "help-operation",
+    "help-operations",
+    "help-output",
+    "help-queries",
+    "help-required",
+    "help-selections",
+    "help-source",
+    "help-synthetic",
+    "help-xml",
+];
 
 /// Options that every tool has.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -25,6 +52,9 @@ pub(super) struct Common {
     /// A file for the answer, or - for standard output
     #[arg(long, value_name = "FILE")]
     output_to: Option<String>,
+    /// Ignored: each tool has one form of text
+    #[arg(long, hide = true)]
+    text_fancy: bool,
     #[command(flatten)]
     about: About,
 }
@@ -36,7 +66,7 @@ pub(super) struct About {
     #[arg(short = '$', long, action = ArgAction::Version)]
     version: Option<bool>,
     /// Print all options
-    #[arg(long, action = ArgAction::HelpLong)]
+    #[arg(long, short = '?', aliases = HELP_PARTS, action = ArgAction::HelpLong)]
     help_all: Option<bool>,
 }
 
@@ -53,6 +83,7 @@ pub(super) fn parse<P: Parser>(
         if takes_one && must { argument.allow_hyphen_values(true) } else { argument }
     });
     let only_parses = cfg!(fuzzing) && arguments.first().is_some_and(|name| name == ONLY_PARSE);
+    let tool = command.get_name().to_owned();
     let read = command.try_get_matches_from(arguments);
     let error = match read.and_then(|matches| P::from_arg_matches(&matches)) {
         Ok(_) if only_parses => return Err(Failure::new(Exit::Ok, "")),
@@ -62,7 +93,12 @@ pub(super) fn parse<P: Parser>(
     let text = error.render().to_string();
     if error.use_stderr() {
         answer.use_words();
-        return Err(Failure::new(Exit::Usage, text.trim_start_matches("error: ").trim_end()));
+        let unknown = error
+            .get(ContextKind::InvalidArg)
+            .filter(|_| error.kind() == ErrorKind::UnknownArgument);
+        let refusal = unknown.and_then(|option| replaced::refusal(&tool, &option.to_string()));
+        let message = refusal.as_deref().unwrap_or(text.trim_start_matches("error: ").trim_end());
+        return Err(Failure::new(Exit::Usage, message));
     }
     match error.kind() {
         ErrorKind::DisplayVersion => answer.version()?,

@@ -72,6 +72,9 @@ pub(super) struct Args {
     /// Ignored: every answer is this controller's
     #[arg(short, long, hide = true)]
     local: bool,
+    /// Ignored: all controllers have the same CIB
+    #[arg(short = 'N', long, alias = "host", hide = true)]
+    node: Option<String>,
     /// Ignored
     #[arg(short = 's', long, hide = true)]
     sync_call: bool,
@@ -121,7 +124,7 @@ struct TaskArgs {
     #[arg(short = '6', long)]
     md5_sum_versioned: bool,
     /// Print an empty CIB
-    #[arg(short = 'a', long, value_name = "SCHEMA", num_args = 0..=1, default_missing_value = "")]
+    #[arg(short = 'a', long, alias = "blank", value_name = "SCHEMA", num_args = 0..=1, default_missing_value = "")]
     empty: Option<String>,
 }
 
@@ -327,8 +330,22 @@ fn replace(arguments: &Args) -> Outcome {
             let message = "CIB API call failed: Update was older than existing configuration";
             return Err(Failure::new(Exit::Old, message));
         }
-        object::replace(cib, scope, &object).map_err(not_done)
+        let observed = (is_whole && !arguments.place.is_on_file()).then(|| cib.clone());
+        object::replace(cib, scope, &object).map_err(not_done)?;
+        if let Some(observed) = observed {
+            keep_status(cib, &observed);
+        }
+        Ok(())
     })
+}
+
+/// Gives a CIB the status that the cluster has observed. A saved CIB has an older one, which is not meant as a change.
+fn keep_status(cib: &mut Document, observed: &Document) {
+    let root = cib.root();
+    places::remove_children(cib, root, "status");
+    if let Some(status) = observed.child(observed.root(), "status") {
+        cib.copy_from(observed, status, root);
+    }
 }
 
 fn upgrade(arguments: &Args, answer: &mut Answer) -> Outcome {

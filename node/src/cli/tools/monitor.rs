@@ -1,10 +1,12 @@
 //! `crm_mon`: prints the state of the cluster.
 
+mod simple;
+
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-use clap::Parser;
+use clap::{ArgAction, CommandFactory, Parser};
 use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::types::Status;
@@ -29,7 +31,7 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 
 /// Provides a summary of cluster's current state
 #[derive(Debug, Parser)]
-#[command(name = "crm_mon", version, disable_version_flag = true)]
+#[command(name = "crm_mon", version, disable_version_flag = true, disable_help_flag = true)]
 pub(super) struct Args {
     #[command(flatten)]
     place: Place,
@@ -41,6 +43,18 @@ pub(super) struct Args {
     /// As XML, in the form before there was one for all tools
     #[arg(short = 'X', long)]
     as_xml: bool,
+    /// One line and an exit code, for Nagios
+    #[arg(short, long)]
+    simple_status: bool,
+    /// As a web page, into a file. Without one, print help
+    #[arg(short = 'h', long, value_name = "FILE", num_args = 0..=1)]
+    as_html: Option<Option<PathBuf>>,
+    /// Print help
+    #[arg(long, action = ArgAction::Help)]
+    help: Option<bool>,
+    /// Ignored
+    #[arg(short = 'N', long, hide = true)]
+    disable_ncurses: bool,
     #[arg(skip)]
     is_xml: bool,
     /// With --output-as=html: the title of the page
@@ -128,10 +142,17 @@ pub(super) fn run(mut arguments: Args, answer: &mut Answer) -> Outcome {
         arguments.place.work_on(file);
     }
     let store = arguments.place.store()?;
-    arguments.is_xml = answer.is_xml() || arguments.as_xml;
-    if answer.format() == Format::Html {
-        let title = arguments.html_title.as_deref().unwrap_or("Cluster Status");
-        return answer.be(html::page(title, &show(&arguments, &store)?));
+    arguments.is_xml = answer.is_xml() || arguments.as_xml || arguments.simple_status;
+    if arguments.simple_status {
+        return simple::report(show(&arguments, &store), answer);
+    }
+    let title = arguments.html_title.as_deref().unwrap_or("Cluster Status");
+    let web_page = || show(&arguments, &store).map(|text| html::page(title, &text));
+    match &arguments.as_html {
+        Some(None) => return answer.say(&Args::command().render_help().to_string()),
+        Some(Some(file)) => return output::print_to(Some(file), &web_page()?),
+        None if answer.format() == Format::Html => return answer.be(web_page()?),
+        None => {}
     }
     let watches = !arguments.one_shot && !arguments.is_xml && std::io::stdout().is_terminal();
     match store.cluster() {
@@ -152,7 +173,7 @@ fn watch(arguments: &Args, store: &Store, live: &Live) -> Outcome {
 }
 
 fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
-    let mut cib = store.cib_with_pending()?;
+    let mut cib = store.state()?;
     let status = match store.cluster() {
         Some(live) => Some(live.status()?),
         None => {

@@ -63,7 +63,7 @@ pub(super) struct Args {
     #[arg(short, long, value_name = "ID")]
     resource: Option<String>,
     /// On which node
-    #[arg(short = 'N', short_alias = 'H', long, value_name = "NODE")]
+    #[arg(short = 'N', short_alias = 'H', long, alias = "host-uname", value_name = "NODE")]
     node: Option<String>,
     /// Print no more than the answer
     #[arg(short = 'Q', long)]

@@ -1,6 +1,7 @@
 //! The CIB that a tool reads and changes: the cluster's, or the file that `CIB_file` or `CIB_shadow` names.
 
 use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{
     AttributeBody, AttributeRequest, CleanupRequest, HoldRequest, LifetimeText,
 };
@@ -9,7 +10,7 @@ use lockstep_model::cluster::attributes;
 
 use super::installed;
 use crate::cli::shared::failure::{Failure, Outcome};
-use crate::cli::shared::live::{Changed, Live};
+use crate::cli::shared::live::{Changed, Live, parse_cib};
 
 /// The CIB that a tool works on. It behaves as under Pacemaker where that differs from Lockstep's own commands.
 pub(super) struct Store(pub(super) Live);
@@ -32,6 +33,16 @@ impl Store {
     /// The same with an entry for each operation that is under way.
     pub(super) fn cib_with_pending(&self) -> Result<Document, Failure> {
         self.0.cib_with_pending().map(|cib| self.declared(cib))
+    }
+
+    /// The same for a listing of the state. A user who may not read the configuration gets its outline.
+    pub(super) fn state(&self) -> Result<Document, Failure> {
+        self.cib_with_pending().or_else(|refusal| match self.cluster() {
+            Some(live) if refusal.exit == Exit::NoPermission => {
+                parse_cib(&live.send(Client::cib_outline).map_err(|_| refusal)?)
+            }
+            _ => Err(refusal),
+        })
     }
 
     /// Gives the cluster's CIB a schema that other programs on this machine know.

@@ -61,6 +61,14 @@ fn words(line: &str) -> Vec<OsString> {
 }
 
 #[test]
+fn an_option_that_only_pacemaker_has_names_its_replacement() {
+    let refusal = |line| parse::<monitor::Args>(words(line)).unwrap_err().message;
+    assert!(refusal("crm_mon -1E notify").starts_with("-E is not supported: configure an alert"));
+    assert!(refusal("crm_mon --html-stylesheet=a.css").contains("--output-as=html"));
+    assert!(refusal("crm_mon --dance").contains("unexpected argument"));
+}
+
+#[test]
 fn lines_of_real_agents_are_understood() {
     for line in [
         "crm_attribute -N n1 -n cpu -v -10 -l reboot",

@@ -118,6 +118,7 @@ const DAEMON: Layers = &[
     ("analysis/problems", "problems of a cluster, and the command that helps with each"),
     ("analysis/remedies", "remedies for a resource that is down, tried on a copy"),
     ("analysis/redact", "removal of secrets"),
+    ("analysis/outline", "the part of a CIB that every user may read"),
     ("analysis/changes", "changes of the configuration in words"),
     ("analysis/drill", "failures, played through before they happen"),
     ("analysis/checklist", "what each machine has to check"),

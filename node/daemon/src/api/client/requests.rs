@@ -52,6 +52,12 @@ impl Client {
         self.get_text("/v1/cib?pending=true").await
     }
 
+    /// The part of that CIB which every user may read.
+    #[doc(hidden)]
+    pub async fn cib_outline(&self) -> Result<String, ClientError> {
+        self.get_text("/v1/cib/outline").await
+    }
+
     /// The events behind a log index. If there are none, the controller waits for one, up to `wait_ms`.
     pub async fn events(&self, after: u64, wait_ms: u64) -> Result<Events, ClientError> {
         self.get(&format!("/v1/events?after={after}&wait_ms={wait_ms}")).await

@@ -5,6 +5,7 @@
 
 use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
+use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -31,6 +32,8 @@ pub const FOLDERS: [&str; 3] = [CIBS, "/var/lib/pacemaker/pengine", "/etc/corosy
 /// need.
 pub const TOOLS_FOLDER: &str = "/usr/sbin";
 const TOOL: &str = "crm_mon";
+/// A socket of old versions of Pacemaker. Checkmk's agent only asks `crm_mon` if it exists.
+const SOCKET: &str = "/run/crm/cib_ro";
 /// Number of older versions that are kept.
 const OLDER: usize = 100;
 /// The number of the very first, as Pacemaker counts.
@@ -82,8 +85,17 @@ pub fn is_link_to_lockstep(path: &Path) -> bool {
 /// Whether there is nothing of Corosync's or ours, but the tools are: then what belongs to them is missing. They are
 /// links, to Lockstep or to a wrapper around it; Pacemaker's own are programs.
 fn are_missing() -> bool {
-    let tool = Path::new(TOOLS_FOLDER).join(TOOL);
-    !Path::new(COROSYNC).exists() && tool.is_symlink()
+    !Path::new(COROSYNC).exists() && has_tools()
+}
+
+fn has_tools() -> bool {
+    Path::new(TOOLS_FOLDER).join(TOOL).is_symlink()
+}
+
+/// Makes the file of a socket, at which nothing listens.
+fn make_socket(path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    UnixDatagram::bind(path).map(drop)
 }
 
 /// Makes folders and links to the daemons' names.
@@ -164,6 +176,10 @@ pub(super) async fn keep(
         let epoch = core.ask(|view| view.cluster().epoch().to_string()).await;
         let members = membership.status().members;
         let now = Some((epoch, members.addresses.clone()));
+        if has_tools() && !Path::new(SOCKET).exists() {
+            // Only root can, and only monitoring misses it.
+            let _ = make_socket(Path::new(SOCKET));
+        }
         let missing = are_missing();
         if missing && let Err(error) = make_places() {
             tracing::warn!(%error, "other programs miss files that they expect");

@@ -120,6 +120,7 @@ mod tests {
         assert_eq!(closed.iter().filter(|path| open(path)).count(), 0);
         let all = [
             "/v1/status",
+            "/v1/cib/outline",
             "/v1/events",
             "/v1/events/stream",
             "/v1/digest",

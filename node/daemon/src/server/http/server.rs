@@ -209,6 +209,7 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(history::list))
         .routes(routes!(history::one))
         .routes(routes!(history::cib))
+        .routes(routes!(cib_outline))
         .routes(routes!(history::changes))
         .routes(routes!(history::graph))
 }
@@ -329,6 +330,17 @@ async fn cib(State(core): State<CoreHandle>, Parameters(detail): Parameters<Deta
     };
     // Writing takes much longer than copying, and no order waits for it here.
     tokio::task::spawn_blocking(move || copy.to_xml()).await.map_or_else(|_| stopping(), xml)
+}
+
+/// Get the CIB without parameters and other free text, as `crm_mon` needs it
+#[utoipa::path(get, path = "/v1/cib/outline", extensions(("x-open" = json!(true))),
+    responses((status = 200, body = String, content_type = "application/xml")))]
+async fn cib_outline(State(core): State<CoreHandle>) -> Response {
+    let Some(copy) = super::quorum::present_cib(&core, true).await else {
+        return stopping();
+    };
+    let write = move || crate::analysis::outline::of(&copy).to_xml();
+    tokio::task::spawn_blocking(write).await.map_or_else(|_| stopping(), xml)
 }
 
 /// List failures since this controller started, with the output of the agents

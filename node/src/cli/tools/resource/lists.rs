@@ -71,10 +71,18 @@ pub(super) fn run(all: &super::Args, answer: &mut Answer) -> Option<Outcome> {
 
 /// The CIB in today's words.
 pub(super) fn cib(all: &super::Args) -> Result<Document, Failure> {
-    let mut cib = all.place.store()?.cib_with_pending()?;
+    all.place.store()?.cib_with_pending().map(upgraded)
+}
+
+/// The same for a listing that every user may see.
+fn public_cib(all: &super::Args) -> Result<Document, Failure> {
+    all.place.store()?.state().map(upgraded)
+}
+
+fn upgraded(mut cib: Document) -> Document {
     // A CIB that cannot be upgraded is reported by the pass that reads it.
     let _ = schema::upgrade(&mut cib);
-    Ok(cib)
+    cib
 }
 
 fn unreadable(error: impl std::fmt::Display) -> Failure {
@@ -87,7 +95,7 @@ fn look<'a>(all: &'a super::Args, resource: Option<&'a str>) -> Look<'a> {
 
 /// Lists a resource, or all of them.
 pub(super) fn list(all: &super::Args, resource: Option<&str>, answer: &mut Answer) -> Outcome {
-    let (cib, look) = (cib(all)?, look(all, resource));
+    let (cib, look) = (public_cib(all)?, look(all, resource));
     if answer.is_xml() {
         answer.lines(&elements(&cib, look)?);
     }
@@ -142,7 +150,7 @@ pub(super) fn shown<'a>(all: &'a super::Args, id: &'a str) -> Look<'a> {
 }
 
 fn raw(all: &super::Args, answer: &mut Answer) -> Outcome {
-    let cluster = Cluster::read(&cib(all)?, Live::now()).map_err(unreadable)?;
+    let cluster = Cluster::read(&public_cib(all)?, Live::now()).map_err(unreadable)?;
     let resources = cluster.state.resources.enumerate();
     let primitives = resources.filter(|(_, one)| matches!(one.variant, Variant::Primitive(_)));
     let ids: Vec<&str> = primitives.map(|(_, one)| one.id.as_str()).collect();
@@ -318,7 +326,7 @@ fn activities(cib: &Document) -> Activities {
 
 /// Prints the nodes on which the primitives of a resource run.
 fn locate(all: &super::Args, answer: &mut Answer) -> Outcome {
-    let (cib, id) = (cib(all)?, all.id()?);
+    let (cib, id) = (public_cib(all)?, all.id()?);
     let resource = find(&cib, id)?;
     let mut nodes = running(&cib, resource, &activities(&cib));
     if id.contains(':') {
