@@ -53,8 +53,8 @@ impl Clock {
         Moment { monotonic_ms: self.monotonic_ms(), at: now.seconds, utc_offset: now.offset }
     }
 
-    /// The local time, because rules may depend on the hour of the day. The time zone is read each
-    /// time, because it may change while a controller runs.
+    /// The local time, because rules may depend on the hour of the day. The machine's time zone may change while a
+    /// controller runs. That takes effect within five minutes, for which jiff keeps it.
     pub fn local(&self) -> Timestamp {
         local(self.unix_s())
     }

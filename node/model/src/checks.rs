@@ -201,6 +201,48 @@ pub enum Verdict {
     LinkDown {
         link: String,
     },
+    #[doc(hidden)]
+    Wraps(Wrapper),
+    #[doc(hidden)]
+    OtherManager(OtherManager),
+}
+
+/// A unit that runs nothing, and only starts other units. It stays active whatever happens to them.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wrapper {
+    pub unit: String,
+    pub parts: Vec<String>,
+    /// The parts that have failed.
+    pub failed: Vec<String>,
+}
+
+/// The real Pacemaker or Corosync, on a machine of Lockstep.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OtherManager {
+    /// Its units that run or are enabled.
+    pub units: Vec<String>,
+    pub is_running: bool,
+    /// Whether `lockstep migrate` is handing this machine over.
+    pub is_migrating: bool,
+}
+
+impl Wrapper {
+    /// Why its monitor cannot fail.
+    pub fn reason(&self) -> String {
+        format!(
+            "{} only starts {}, and stays active without them",
+            self.unit,
+            self.parts.join(", ")
+        )
+    }
+
+    /// The agents to use instead.
+    pub fn advice(&self) -> String {
+        let agent = |part: &String| format!("systemd:{}", part.trim_end_matches(".service"));
+        format!("use {} instead", Vec::from_iter(self.parts.iter().map(agent)).join(" or "))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

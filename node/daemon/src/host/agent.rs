@@ -32,9 +32,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use lockstep_base::process::Process;
 pub use lockstep_engine::config::FEATURE_SET;
 
 use crate::host::config::Config;
+pub(crate) use check::Activity;
 pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
@@ -118,7 +120,7 @@ pub enum Bus {
     Manager(PathBuf),
 }
 
-/// Time in which systemd has to say what it does with this program's unit.
+/// Time in which systemd has to answer a question about a unit.
 const UNIT_QUERY_TIME: Duration = Duration::from_secs(2);
 
 /// Whether this process was told to end because systemd is restarting its unit. If systemd does not answer,
@@ -286,6 +288,12 @@ impl Agents {
     /// The scopes of systemd in which processes run that a resource's agent has started.
     pub(crate) async fn scopes_of(&self, resource: &str) -> Vec<String> {
         self.systemd.scopes_of(resource).await
+    }
+
+    /// Moves a daemon that another manager has started into a scope of its resource. Returns whether that has worked.
+    #[doc(hidden)]
+    pub async fn adopt(&self, resource: &str, daemon: Process) -> bool {
+        self.systemd.adopt(resource, daemon).await
     }
 
     /// Kills the processes of a resource: those of its unit, or those that its agent has started.

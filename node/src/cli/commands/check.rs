@@ -138,10 +138,14 @@ fn text(reports: &BTreeMap<String, Report>, status: &Status) -> String {
     // Writing to a String does not fail.
     for (node, report) in reports {
         for Finding { subject, verdict } in &report.findings {
-            if let (Subject::Service { resource }, Verdict::Unchecked { why }) = (subject, verdict)
-            {
-                let _ = writeln!(text, "{resource} was not checked on {node}: {why}");
-            }
+            let Verdict::Unchecked { why } = verdict else { continue };
+            let _ = match subject {
+                Subject::Service { resource } => {
+                    writeln!(text, "{resource} was not checked on {node}: {why}")
+                }
+                Subject::Machine => writeln!(text, "Note on {node}: {why}"),
+                Subject::Device { .. } => Ok(()),
+            };
         }
     }
     text.push('\n');

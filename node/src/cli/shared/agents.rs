@@ -16,6 +16,7 @@ use lockstep_model::orders::{AgentName, Operation};
 
 use super::arguments::ConfigFile;
 use super::failure::Failure;
+use super::output;
 use super::process::runtime;
 
 /// Maximum number of bytes to keep of each output of an agent.
@@ -94,6 +95,15 @@ pub(crate) fn description(agent: &AgentName) -> Result<String, Failure> {
     let asked = runtime(1)?.block_on(agents.metadata(agent));
     let (text, _) = asked.map_err(|error| Failure::new(Exit::NotInstalled, error))?;
     Ok(text)
+}
+
+/// Warns if the monitor of a resource with this agent could never fail, as far as this machine can tell.
+pub(crate) fn warn_of_wrapper(id: &str, agent: &AgentName) {
+    let ask = || runtime(1).ok()?.block_on(Agents::new(site().ok()?).wrapper(agent));
+    if let Some(wrapper) = ask() {
+        let (reason, advice) = (wrapper.reason(), wrapper.advice());
+        output::remark(&format!("the monitor of {id} cannot fail: {reason}; {advice}"));
+    }
 }
 
 /// The result of an agent's action.

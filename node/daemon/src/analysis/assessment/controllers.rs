@@ -109,7 +109,8 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
             listed(nodes)
         )),
         _ => problem.helped_by("systemctl start lockstep").advised(
-            "if the missing machines are lost for good, `lockstep cluster take-over --force` on a remaining node continues without them. \
+            "if Lockstep runs on a missing machine, `lockstep status` there says why it takes no part. \
+             If the missing machines are lost for good, `lockstep cluster take-over --force` on a remaining node continues without them. \
              What they decided last is lost, and if one still runs, services run twice. Otherwise repair the network, or on the missing machines:",
         ),
     }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
-use lockstep_model::checks::{self, Finding, Subject, Verdict};
+use lockstep_model::checks::{self, Finding, OtherManager, Subject, Verdict, Wrapper};
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::edit;
 
@@ -89,6 +89,9 @@ fn defect(
         (Subject::Service { resource }, Verdict::LinkDown { link }) => {
             link_down(base_name(resource), &on, link)
         }
+        (Subject::Service { resource }, Verdict::Wraps(wrapper)) => {
+            wraps(base_name(resource), &on, wrapper)
+        }
         (Subject::Service { resource }, Verdict::CannotMigrate { to, why }) => {
             let to = listed(to);
             let problem = warning(format!("Guests cannot migrate from {on} to {to}"));
@@ -133,6 +136,7 @@ fn defect(
         (_, Verdict::CannotWrite { why }) => bad_disk(seen, &nodes, Some(why)),
         (_, Verdict::DiskPauses) => bad_disk(seen, &nodes, None),
         (_, Verdict::LostKeys { missing }) => lost_keys(&on, missing),
+        (_, Verdict::OtherManager(other)) => other_manager(seen, &on, other)?,
         _ => return None,
     };
     Some(Problem { nodes, ..problem })
@@ -152,6 +156,50 @@ fn link_down(id: &str, on: &str, link: &str) -> Problem {
         .of(id)
         .advised(format!("bring {link} up on {on}, or move {id} away:"))
         .helped_by(format!("lockstep resource move {}", quoted(id)))
+}
+
+fn wraps(id: &str, on: &str, wrapper: &Wrapper) -> Problem {
+    let problem = if wrapper.failed.is_empty() {
+        Problem::new(Severity::Warning, format!("The monitor of {id} cannot fail on {on}"))
+    } else {
+        let failed = listed(&wrapper.failed);
+        Problem::new(
+            Severity::Error,
+            format!("{failed} has failed on {on}, and {id} is not recovered"),
+        )
+    };
+    problem.because(&wrapper.reason()).of(id).advised(wrapper.advice())
+}
+
+/// `None` during a migration, in which both managers run and neither acts.
+fn other_manager(seen: &Seen<'_>, on: &str, other: &OtherManager) -> Option<Problem> {
+    let is_in_maintenance = status::option(seen.cib, "maintenance-mode").is_some_and(edit::is_true);
+    if other.is_migrating && is_in_maintenance {
+        return None;
+    }
+    let (state, advice) = if other.is_running {
+        // Pacemaker stops the services that it manages when it ends.
+        (
+            "runs",
+            format!("on {on}, set Pacemaker's own maintenance-mode with crm_attribute, and then:"),
+        )
+    } else {
+        (
+            "is enabled",
+            format!(
+                "go on with `lockstep migrate back`; or install lockstep-tools on {on}; or there:"
+            ),
+        )
+    };
+    let problem =
+        Problem::new(Severity::Error, format!("A second cluster manager {state} on {on}"))
+            .because(&format!(
+                "{} of the real Pacemaker must not run beside Lockstep",
+                listed(&other.units)
+            ))
+            .advised(advice)
+            .helped_by("systemctl disable --now pacemaker corosync");
+    Some(problem)
 }
 
 /// The problem of executors whose disks refuse with this error, or do not answer.

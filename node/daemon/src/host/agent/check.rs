@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use lockstep_base::process::Process;
-use lockstep_model::checks::{Check, Subject, Verdict, is_libvirt};
+use lockstep_model::checks::{Check, Subject, Verdict, Wrapper, is_libvirt};
 use lockstep_model::controller::{PowerQuery, PowerStatus};
-use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+use lockstep_model::orders::{AgentName, Operation, Outcome, ResultCode, Status};
 use rustix::process::{Pid, setpriority_pgrp};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
-use super::{Agents, Run, libvirt, secrets};
+use super::{Agents, Run, UNIT_QUERY_TIME, libvirt, secrets};
 
 /// The time for all further devices to say "on", after an exact level has said "off".
 const OBJECTION_TIME: Duration = Duration::from_secs(3);
@@ -20,6 +20,14 @@ const NICENESS: i32 = 19;
 
 /// The exit reason of the agents' library for a program that is not installed.
 const NO_PROGRAM: &str = "couldn't find command";
+
+/// What a service of systemd does that is not at rest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Activity {
+    /// It would start at boot.
+    Enabled,
+    Running,
+}
 
 impl Agents {
     /// Whether the fence devices prove in time that a machine is off. They are asked in turn, because some take only one
@@ -84,12 +92,28 @@ impl Agents {
                 verdict => verdict,
             },
             "systemd" => self.systemd.check(&operation, check.storage.as_deref()).await,
-            "lsb" if self.lsb.has(&kind) => Verdict::Works,
+            "lsb" if self.lsb.has(&kind) => {
+                self.wrapper(&operation.agent).await.map_or(Verdict::Works, Verdict::Wraps)
+            }
             "lsb" => Verdict::NoAgent { why: format!("there is no init script {kind}") },
             class => {
                 fails(Outcome::not_supported(format!("there are no agents of class '{class}'")))
             }
         }
+    }
+
+    /// The unit behind an agent, if it only starts other units. An init script hands over to the unit of its name.
+    #[doc(hidden)]
+    pub async fn wrapper(&self, agent: &AgentName) -> Option<Wrapper> {
+        if !["lsb", "service", "systemd"].contains(&agent.class.as_str()) {
+            return None;
+        }
+        timeout(UNIT_QUERY_TIME, self.systemd.wrapper(&agent.kind)).await.ok()?
+    }
+
+    /// `None` for a service of systemd that is at rest, or if systemd does not answer.
+    pub(crate) async fn activity_of(&self, service: &str) -> Option<Activity> {
+        timeout(UNIT_QUERY_TIME, self.systemd.activity(service)).await.ok()?
     }
 
     /// Instances of such agents find each other by notifications: without them, Redis does not replicate.

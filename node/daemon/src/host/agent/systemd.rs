@@ -8,6 +8,7 @@
 mod check;
 #[cfg(test)]
 mod double;
+mod journal;
 mod manager;
 mod scope;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use zbus::OwnedObjectPath;
 
@@ -279,12 +281,20 @@ impl Systemd {
 impl Agent for Systemd {
     fn run(self: Arc<Self>, operation: Operation, _run: Run) -> Pending<Outcome> {
         Box::pin(async move {
+            // A monitor notices what has happened since the previous one.
+            let since_s = Clock::start().unix_s() - (operation.interval_ms / 1000).cast_signed();
             let ended = within(super::ocf::timeout(&operation), self.carry_out(&operation)).await;
-            ended.unwrap_or_else(|| {
+            let outcome = ended.unwrap_or_else(|| {
                 let (task, kind) = (&operation.task, &operation.agent.kind);
                 let reason = format!("{task} of systemd unit {kind} did not complete in time");
                 Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
-            })
+            });
+            let is_expected_to_run = operation.task == "start" || operation.interval_ms > 0;
+            if outcome.code == ResultCode::OK || !is_expected_to_run || !self.is_own_unit {
+                return outcome;
+            }
+            let unit = unit::name(&operation.agent.kind);
+            outcome.with_output(&journal::last_lines(&unit, since_s).await)
         })
     }
 }

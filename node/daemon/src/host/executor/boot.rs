@@ -32,6 +32,11 @@ pub(crate) fn machine(is_worker: bool) -> u64 {
     digest(&Vec::from_iter(marks.map(|path| read(path.as_ref()))))
 }
 
+/// Whether the firmware tells this machine from its copies. That of Power, s390 and many small boards does not.
+pub(super) fn has_product_uuid() -> bool {
+    Path::new(PRODUCT).exists()
+}
+
 fn read(path: &Path) -> String {
     read_to_string(path).unwrap_or_default()
 }

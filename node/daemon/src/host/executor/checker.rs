@@ -4,21 +4,23 @@
 
 mod asking;
 mod disk;
+mod units;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
-use lockstep_base::machine::free_space;
+use lockstep_base::machine::{free_space, own_unit};
 use lockstep_base::text::for_log;
 use lockstep_model::checks::{
-    Check, Checklist, Demand, Finding, LITTLE_SPACE, Report, Subject, Verdict,
+    Check, Checklist, Demand, Finding, LITTLE_SPACE, OtherManager, Report, Subject, Verdict,
 };
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::boot;
 use super::relay::Relay;
 use super::runner::Runner;
 use super::symptoms::{Settings, Warnings};
@@ -61,6 +63,7 @@ pub(super) struct Checker {
     lost_keys: Option<PathBuf>,
     /// The defect of the folder's disk.
     disk: watch::Sender<Option<Verdict>>,
+    other_manager: Option<OtherManager>,
     /// The checks that have passed, each with its time.
     passed: BTreeMap<Subject, (Check, Instant)>,
     /// The report that the cluster has.
@@ -112,6 +115,7 @@ impl Checker {
             keys: Some(files).filter(Files::is_worker),
             lost_keys: None,
             disk: watch::Sender::new(None),
+            other_manager: None,
             passed: BTreeMap::new(),
             sent: None,
             again: DEFECT_AGAIN,
@@ -145,6 +149,7 @@ impl Checker {
                 _ = warnings.changed() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
                 _ = disk.changed() => true,
+                () = units::watch(&self.runner.agents, &mut self.other_manager, self.sent.as_ref()) => true,
             };
             if is_due {
                 let pause = self.check(schedule.known.request.clone()).await;
@@ -171,7 +176,9 @@ impl Checker {
         else {
             return RETRY;
         };
-        let mut findings = self.of_machine(now.clamp(asked_at, clock.unix_s().max(asked_at)) - now);
+        let ahead_s = now.clamp(asked_at, clock.unix_s().max(asked_at)) - now;
+        self.other_manager = units::other_manager(&self.runner.agents).await;
+        let mut findings = self.of_machine(ahead_s);
         let mut earlier = std::mem::take(&mut self.passed);
         let checked = checks.len();
         for check in checks {
@@ -214,7 +221,12 @@ impl Checker {
             .map(|bytes| Verdict::LittleSpace { folder: self.folder.display().to_string(), bytes });
         let keys = self.lost_keys.clone().map(|missing| Verdict::LostKeys { missing });
         let disk = self.disk.borrow().clone();
-        let verdicts = clock.into_iter().chain(space).chain(keys).chain(disk);
+        let other = self.other_manager.clone().map(Verdict::OtherManager);
+        let is_controller = self.keys.is_none() && own_unit().is_some();
+        let copies = (is_controller && !boot::has_product_uuid()).then(|| Verdict::Unchecked {
+            why: "it has no product UUID, so a copy of it would not be noticed".to_owned(),
+        });
+        let verdicts = [clock, space, keys, disk, other, copies].into_iter().flatten();
         let leftovers =
             self.runner.leftovers.borrow().clone().into_iter().map(|(scope, resource)| Finding {
                 subject: Subject::Service { resource },

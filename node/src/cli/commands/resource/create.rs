@@ -121,6 +121,9 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
     })?;
+    if !arguments.unchecked {
+        agents::warn_of_wrapper(id, agent);
+    }
     let mut done = if outermost == *id {
         format!("{id} is configured")
     } else {

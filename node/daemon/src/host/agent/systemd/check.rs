@@ -1,15 +1,15 @@
-//! Finds out whether a unit would start, and whether systemd starts it by itself.
+//! Finds out whether a unit would start, whether systemd starts it by itself, and whether its monitor can fail.
 
 use std::path::Path;
 use std::time::Duration;
 
-use lockstep_model::checks::Verdict;
+use lockstep_model::checks::{Verdict, Wrapper};
 use lockstep_model::orders::{Operation, Outcome};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::manager::ManagerError;
 use super::{ASK_AGAIN, Systemd, read_error, unit};
-use crate::host::agent::check::{fails, needs};
+use crate::host::agent::check::{Activity, fails, needs};
 
 impl Systemd {
     /// `storage` is active on another node, and may hold the unit's program.
@@ -59,7 +59,36 @@ impl Systemd {
             }
             _ if starts_at_boot => Verdict::StartsAtBoot { unit },
             (Some(_), Some(storage)) => needs(storage),
-            (None, _) => Verdict::Works,
+            (None, _) => self.wrapper(&unit).await.map_or(Verdict::Works, Verdict::Wraps),
         })
+    }
+
+    /// The unit of an agent, if it only starts other units, as Debian's `postgresql` does.
+    pub(in crate::host::agent) async fn wrapper(&self, kind: &str) -> Option<Wrapper> {
+        let unit = unit::name(kind);
+        let path = self.manager.load(&unit).await.ok()?;
+        let programs = self.manager.programs(&path).await.ok()?;
+        if !matches!(&programs[..], [only] if Path::new(only).ends_with("true")) {
+            return None;
+        }
+        let mut parts = self.manager.parts(&path).await.ok().filter(|all| !all.is_empty())?;
+        parts.sort();
+        let mut failed = Vec::new();
+        for part in &parts {
+            if self.about(part, "ActiveState").await.is_ok_and(|state| state == "failed") {
+                failed.push(part.clone());
+            }
+        }
+        Some(Wrapper { unit, parts, failed })
+    }
+
+    /// Whether a service runs or would start at boot; `None` if it does neither.
+    pub(in crate::host::agent) async fn activity(&self, service: &str) -> Option<Activity> {
+        let path = self.manager.load(service).await.ok()?;
+        if self.manager.has_process(&path).await {
+            return Some(Activity::Running);
+        }
+        let state = self.manager.property(&path, "UnitFileState").await.ok()?;
+        (state == "enabled").then_some(Activity::Enabled)
     }
 }

@@ -100,13 +100,32 @@ impl Manager {
         matches!(self.value(unit, "NeedDaemonReload").await.map(bool::try_from), Ok(Ok(false)))
     }
 
+    /// The units that are started and stopped with this one, because they are `PartOf` it.
+    pub(super) async fn parts(&self, unit: &OwnedObjectPath) -> Result<Vec<String>, ManagerError> {
+        Vec::try_from(self.value(unit, "ConsistsOf").await?).map_err(ManagerError::Refused)
+    }
+
+    /// Whether a service has a main process.
+    pub(super) async fn has_process(&self, service: &OwnedObjectPath) -> bool {
+        matches!(self.value_in(SERVICE, service, "MainPID").await.map(u32::try_from), Ok(Ok(1..)))
+    }
+
     async fn value(
         &self,
         unit: &OwnedObjectPath,
         name: &str,
     ) -> Result<OwnedVariant, ManagerError> {
+        self.value_in(UNIT, unit, name).await
+    }
+
+    async fn value_in(
+        &self,
+        interface: &str,
+        unit: &OwnedObjectPath,
+        name: &str,
+    ) -> Result<OwnedVariant, ManagerError> {
         let connection = self.connection().await?;
-        let asked = (UNIT, name);
+        let asked = (interface, name);
         let reply = connection
             .call_method(Some(NAME), unit, Some(PROPERTIES), "Get", &asked)
             .await
@@ -192,17 +211,17 @@ impl Manager {
         self.await_job(self.ask(job.method(), &(unit, "replace"))).await
     }
 
-    /// Moves a process into a new scope, which ends with the last of its descendants.
+    /// Moves processes into a new scope, which ends with the last of their descendants.
     pub(super) async fn start_scope(
         &self,
         name: &str,
-        process: u32,
+        processes: &[u32],
     ) -> Result<String, ManagerError> {
         let properties = [
             // Only the cluster stops a service: not the end of one process for lack of memory, nor a shutdown.
             ("OOMPolicy", Variant::from("continue")),
             ("DefaultDependencies", Variant::from(false)),
-            ("PIDs", Variant::from(vec![process])),
+            ("PIDs", Variant::from(processes.to_vec())),
             ("TasksMax", Variant::from(u64::MAX)),
             ("CollectMode", Variant::from("inactive-or-failed")),
         ];

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
+use lockstep_base::process::Process;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Run, Systemd, unit};
@@ -14,6 +15,8 @@ use super::{Run, Systemd, unit};
 const SCOPE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Upper bound on the part of a scope's name that comes from the resource.
 const MAX_NAME: usize = 200;
+/// Number of times that systemd is asked to move a running daemon.
+const ADOPTION_ATTEMPTS: usize = 5;
 
 /// A process that stands still while this value exists, so that it leaves no child in its former control group.
 struct Paused(Pid);
@@ -42,10 +45,10 @@ impl Systemd {
         let started = move |agent| {
             let (paused, clock) = (Paused::new(agent), Clock::start());
             (run.started)(agent);
-            let (systemd, scope) =
-                (Arc::clone(&systemd), format!("{}{agent}.scope", prefix(&resource)));
+            let (systemd, scope, processes) =
+                (Arc::clone(&systemd), name(&resource, agent), [agent]);
             tokio::spawn(async move {
-                let made = systemd.manager.start_scope(&scope, agent);
+                let made = systemd.manager.start_scope(&scope, &processes);
                 let result = tokio::time::timeout(SCOPE_TIMEOUT, made).await;
                 drop(paused);
                 tracing::debug!(scope, ms = clock.monotonic_ms(), "waited");
@@ -55,6 +58,19 @@ impl Systemd {
             });
         };
         Run { order: run.order, started: Box::new(started) }
+    }
+
+    /// Moves a running daemon and its descendants into a scope of their resource. Returns whether that has worked.
+    pub(in crate::host::agent) async fn adopt(&self, resource: &str, daemon: Process) -> bool {
+        // systemd may refuse the whole list if a worker has just ended.
+        for _ in 0..ADOPTION_ATTEMPTS {
+            let processes = [vec![daemon.id], daemon.descendants()].concat();
+            let made = self.manager.start_scope(&name(resource, daemon.id), &processes).await;
+            if made.is_ok_and(|word| word == "done") {
+                return true;
+            }
+        }
+        false
     }
 
     /// The scopes of a resource that have processes.
@@ -78,6 +94,10 @@ impl Systemd {
             }
         }
     }
+}
+
+fn name(resource: &str, first_process: u32) -> String {
+    format!("{}{first_process}.scope", prefix(resource))
 }
 
 /// The beginning of the names of a resource's scopes. The id of an agent's process follows.
