@@ -3,21 +3,15 @@
 //!
 //! While machines are moved, both systems are in maintenance: neither touches a service. On each
 //! machine the new system first finds what runs there; only then the old one ends.
-//!
-//! | file | question |
-//! |---|---|
-//! | `forth.rs`, `back.rs` | how does a machine change over? |
-//! | `finish.rs` | when are services looked after again? |
-//! | `system.rs` | what do both systems have to do for that? |
-//! | `pacemaker.rs` | how is this machine's Pacemaker asked? |
-//! | `units.rs` | which of the two does systemd run here? |
-//! | `review.rs` | what stands in the way, and what would follow? |
 
+mod adoption;
 mod back;
 mod finish;
 mod forth;
 mod pacemaker;
+mod packages;
 mod review;
+mod surroundings;
 mod system;
 mod units;
 
@@ -82,6 +76,9 @@ enum Command {
         #[command(flatten)]
         dry_run: DryRun,
     },
+    /// Refuse the removal of agents that the cluster needs (apt calls this)
+    #[command(hide = true, after_help = "Example: lockstep migrate guard-apt")]
+    GuardApt,
 }
 
 pub(crate) fn run(arguments: &Args) -> Outcome {
@@ -91,6 +88,7 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
         Command::Join { token, dry_run } => forth::join(token, *dry_run),
         Command::Finish { force, dry_run } => finish::finish(*force, *dry_run),
         Command::Back { force, dry_run } => back::back(*force, *dry_run),
+        Command::GuardApt => packages::guard_apt(),
     }
 }
 

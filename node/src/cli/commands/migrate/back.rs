@@ -14,7 +14,7 @@ use lockstep_model::edit::older::to_older;
 use super::pacemaker::Pacemaker;
 use super::system::{System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
-use super::{Failure, Outcome, step};
+use super::{Failure, Outcome, packages, step};
 use crate::cli::commands::cluster::members;
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::output;
@@ -23,7 +23,12 @@ use crate::cli::shared::review::DryRun;
 pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     let file = ConfigFile::default();
     let config = file.read()?;
-    let pacemaker = Pacemaker::installed()?;
+    let pacemaker = Pacemaker::installed().map_err(|Failure { exit, message }| match exit {
+        Exit::NotInstalled => {
+            Failure::new(exit, format!("{message}\nInstall it first: {}", packages::restoration()))
+        }
+        _ => Failure::new(exit, message),
+    })?;
     units::ensure_own_names()?;
     let live = lockstep()?;
     dry_run
@@ -36,6 +41,7 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
         step("Pacemaker starts here, with the configuration as it is now")?;
         pacemaker.save(&cib)?;
     }
+    units::begin_overlap()?;
     units::forget(&[LOCKSTEP])?;
     units::start(&PACEMAKER)?;
     step("Pacemaker finds what runs here")?;
@@ -47,6 +53,7 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     for path in [&file.config, &config.data_dir] {
         set_aside(path)?;
     }
+    units::end_overlap()?;
     output::print("When all machines are back:  lockstep migrate finish\n")
 }
 

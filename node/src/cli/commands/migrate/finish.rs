@@ -4,7 +4,7 @@ use lockstep_base::exit::Exit;
 
 use super::pacemaker::Pacemaker;
 use super::system::{System, lockstep};
-use super::{Failure, Outcome, is_ours, review, step};
+use super::{Failure, Outcome, is_ours, packages, review, step};
 use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;
 
@@ -32,5 +32,10 @@ pub(super) fn finish(force: bool, dry_run: DryRun) -> Outcome {
     let change = format!("{name} looks after services again");
     dry_run.stops_before(&change)?;
     step(&change)?;
-    system.maintain(false)
+    system.maintain(false)?;
+    if is_ours() && Pacemaker::installed().is_ok() {
+        let command = packages::replacement();
+        output::print(&format!("To replace Pacemaker's packages, on each machine:  {command}\n"))?;
+    }
+    Ok(())
 }

@@ -8,7 +8,7 @@ use lockstep_model::edit::option;
 use super::pacemaker::{Here, Pacemaker};
 use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
-use super::{Failure, Outcome, is_ours, review, step};
+use super::{Failure, Outcome, adoption, is_ours, review, step};
 use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
 use crate::cli::commands::cluster::platform::Platform;
 use crate::cli::shared::live::Live;
@@ -36,6 +36,7 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     step("Pacemaker leaves all services as they are")?;
     pacemaker.maintain(true)?;
     let Here { cluster, node, address, links, node_lost_ms } = pacemaker.here()?;
+    units::begin_overlap()?;
     if !is_ours() {
         step(&format!("cluster '{cluster}' is founded, with node '{node}' at {address}"))?;
         let timers = match node_lost_ms {
@@ -72,6 +73,7 @@ pub(super) fn join(token: &str, dry_run: DryRun) -> Outcome {
     dry_run.stops_before(&format!(
         "{node} joins at {address}, and ends its Pacemaker; services run on"
     ))?;
+    units::begin_overlap()?;
     if !is_ours() {
         step(&format!("node '{node}' joins, at {address}"))?;
         let machine = Machine { links, ..Machine::new(node.clone(), address) };
@@ -85,9 +87,12 @@ pub(super) fn join(token: &str, dry_run: DryRun) -> Outcome {
 /// Ends Pacemaker on this machine, once Lockstep has found what runs here.
 fn change_over(pacemaker: &Pacemaker, live: &Live, node: &str) -> Outcome {
     step("Lockstep finds what runs here")?;
-    hand_over(&pacemaker.cib()?, live, node)?;
+    let before = pacemaker.cib()?;
+    hand_over(&before, live, node)?;
     step("Pacemaker and Corosync end here; services run on")?;
     Orders::here()?.keep()?;
     units::stop(&PACEMAKER)?;
-    units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)
+    units::end_overlap()?;
+    units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)?;
+    adoption::adopt(&before, node)
 }

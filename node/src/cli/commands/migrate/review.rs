@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use lockstep_base::account;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::agent::TOOLS;
 use lockstep_daemon::server::daemon::copies::TOOLS_FOLDER;
@@ -12,15 +11,14 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::{Cluster, Input, plan};
-use lockstep_model::acl;
 use lockstep_model::cluster::plans::policy::{Policy, Reached};
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::edit::option;
 use lockstep_model::policy::{self, Engine};
 
-use super::{Failure, Outcome};
+use super::{Failure, Outcome, surroundings};
 use crate::cli::shared::live::Live;
-use crate::cli::shared::{notes, output};
+use crate::cli::shared::{agents, notes, output};
 
 /// The class of fence devices. They run on no node, and each system starts to use them by itself.
 const DEVICES: &str = "stonith";
@@ -51,14 +49,13 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
     for (agent, tool) in unknown_tools(cib) {
         output::remark(&format!("{agent} calls {tool}, which Lockstep does not have"));
     }
-    let clients = account::members(acl::CLIENT_GROUP).into_iter();
-    let clients = Vec::from_iter(clients.filter(|user| !acl::is_privileged(user)));
-    if !clients.is_empty() && !acl::are_in_force(cib) && !acl::trusts_client_group(cib) {
-        output::remark(&format!(
-            "the members of haclient ({}) will only see the state. This gives them their rights back: lockstep option set \
-             trust-haclient=true",
-            clients.join(", ")
-        ));
+    for resource in view::resources(cib) {
+        if let Ok(agent) = resource.agent.parse() {
+            agents::warn_of_wrapper(&resource.id, &agent);
+        }
+    }
+    for remark in surroundings::remarks(cib) {
+        output::remark(&remark);
     }
     let mut harm: Vec<String> = admitted.harmful.iter().map(ToString::to_string).collect();
     harm.extend(immovable(cib));

@@ -6,6 +6,7 @@ use std::process::Command;
 use std::{fs, io};
 
 use lockstep_base::exit::Exit;
+use lockstep_daemon::host::founding::MIGRATION;
 
 use super::{Failure, Outcome};
 
@@ -59,6 +60,19 @@ pub(super) fn forget(units: &[&str]) -> Outcome {
         systemctl(&["disable", "--quiet", unit])?;
     }
     Ok(())
+}
+
+/// Lets Pacemaker's units start beside Lockstep's. Otherwise a drop-in of the package refuses that.
+pub(super) fn begin_overlap() -> Outcome {
+    let folder = Path::new(MIGRATION).parent().unwrap_or(Path::new("/"));
+    fs::create_dir_all(folder)
+        .and_then(|()| fs::write(MIGRATION, "`lockstep migrate` is handing this machine over.\n"))
+        .map_err(|error| Failure::new(Exit::Io, format!("{MIGRATION}: {error}")))
+}
+
+pub(super) fn end_overlap() -> Outcome {
+    fs::remove_file(MIGRATION)
+        .map_err(|error| Failure::new(Exit::Io, format!("{MIGRATION}: {error}")))
 }
 
 /// Fails where Pacemaker's units mean Lockstep's: while that runs, and what Pacemaker had started,
