@@ -19,6 +19,7 @@ furnish_site() {
 furnish_system() {
     # The packages may be older than the program that is tried.
     install "$LOCKSTEP_PROGRAMS/lockstep" "$1/usr/bin/lockstep"
+    install -t "$1/usr/bin" packaging/lockstep-postgresql
     install -m 644 -t "$1/lib/systemd/system" node/systemd/*.service
     install -D -m 644 packaging/sbd.conf "$1/lib/systemd/system/sbd.service.d/lockstep.conf"
     echo hacluster:secret | chroot "$1" chpasswd

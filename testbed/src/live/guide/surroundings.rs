@@ -60,9 +60,14 @@ END
 
 /// Puts the files where all hosts find them.
 pub(super) fn share(shared: &Path) -> io::Result<()> {
-    let systemctl = shared.join("bin/systemctl");
-    std::fs::write(&systemctl, include_str!("systemctl"))?;
-    std::fs::set_permissions(&systemctl, std::fs::Permissions::from_mode(0o755))?;
+    for (name, script) in [
+        ("systemctl", include_str!("systemctl")),
+        ("lockstep-postgresql", include_str!("../../../../packaging/lockstep-postgresql")),
+    ] {
+        let path = shared.join("bin").join(name);
+        std::fs::write(&path, script)?;
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755))?;
+    }
     if system::find("sshd").is_none() {
         // No page needs it then.
         return Ok(());
