@@ -84,18 +84,34 @@ for unit in corosync pacemaker; do
         rm "$link"
     fi
 done
-systemctl daemon-reload >/dev/null 2>&1 || :
+# Pacemaker's packages are erased after this one is installed, and then stop and disable the units of their names.
+if [ "$1" = 1 ]; then
+    /usr/lib/lockstep/unit-names detach || :
+fi
+
+%posttrans tools
+/usr/lib/lockstep/unit-names attach || :
 
 %preun tools
 if [ "$1" = 0 ]; then
+    /usr/lib/lockstep/unit-names detach || :
     lockstep tools remove || :
+fi
+
+%postun tools
+if [ "$1" = 0 ]; then
+    /usr/lib/lockstep/unit-names attach || :
 fi
 
 %files
 %license %{_datadir}/licenses/lockstep
 %doc %{_docdir}/lockstep
 /usr/bin/lockstep
+/usr/bin/lockstep-postgresql
 /usr/lib/firewalld/services/lockstep.xml
+/usr/lib/lockstep
+/usr/lib/systemd/system/corosync.service.d
+/usr/lib/systemd/system/pacemaker.service.d
 /usr/lib/systemd/system/lockstep.service
 /usr/lib/systemd/system/lockstep-executor.service
 /usr/share/bash-completion/completions/lockstep
