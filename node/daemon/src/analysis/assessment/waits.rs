@@ -53,10 +53,14 @@ fn passing_hold_ups(facts: &[OwnFacts], others: &[Problem]) -> Vec<HoldUp> {
     let lasting = others.iter().filter(|problem| problem.cause.is_some());
     let kept_down = BTreeSet::from_iter(lasting.flat_map(|problem| &problem.affects));
     let passing = facts.iter().flat_map(|facts| &facts.hold_ups).filter_map(|hold_up| {
-        let free = hold_up.waiting.iter().filter(|name| !kept_down.contains(name));
-        let waiting = Vec::from_iter(free.cloned());
-        (hold_up.waiting.is_empty() || !waiting.is_empty())
-            .then(|| HoldUp { waiting, ..hold_up.clone() })
+        let [waiting, withheld] = [&hold_up.waiting, &hold_up.withheld].map(|all| {
+            Vec::from_iter(all.iter().filter(|name| !kept_down.contains(name)).cloned())
+        });
+        (hold_up.waiting.is_empty() || !waiting.is_empty()).then(|| HoldUp {
+            waiting,
+            withheld,
+            ..hold_up.clone()
+        })
     });
     passing.collect()
 }
@@ -240,6 +244,7 @@ mod tests {
         let hold_up = |waiting: &[&str]| HoldUp {
             action: "the notification of db on n1".to_owned(),
             waiting: waiting.iter().map(|name| (*name).to_owned()).collect(),
+            withheld: Vec::new(),
             delays_recovery: true,
             left_s: Some(16),
         };
