@@ -15,7 +15,8 @@ measure() {
 
 # suffer ROUND: n3 dies and returns, its libvirt restarts, and a guest crashes on n1.
 suffer() {
-    quietly lockstep cluster transfer n1
+    # The death of the leader would add an election.
+    status_says 'n1 leads' || quietly lockstep cluster transfer n1
     measure "$1 host" db lose n3
     bring_back n3
     await says n3 '^active' systemctl is-active hypervisor

@@ -67,7 +67,7 @@ await status_says 'web is paused on n.: .*I/O error'
 on "$(hosts_of web)" virsh -q resume web
 await is_quiet_about 'web is paused'
 booted web
-lockstep resource delete web
+lockstep resource delete web --force
 unset 'guests[-1]'
 
 say "the target of a post-copy migration loses its guest"
