@@ -31,7 +31,8 @@ stop_client() {
 }
 
 # sql MACHINE QUERY
-sql() { on "$1" runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -qAt --command "$2" 2>/dev/null; }
+# shellcheck disable=SC2016
+sql() { on "$1" sh -c 'runuser -u postgres -- /usr/lib/postgresql/*/bin/psql -qAt --command "$0"' "$2" 2>/dev/null; }
 
 primary() {
     local machine
