@@ -52,9 +52,6 @@ pub(super) struct Common {
     /// A file for the answer, or - for standard output
     #[arg(long, value_name = "FILE")]
     output_to: Option<String>,
-    /// Ignored: each tool has one form of text
-    #[arg(long, hide = true)]
-    text_fancy: bool,
     #[command(flatten)]
     about: About,
 }
@@ -68,6 +65,9 @@ pub(super) struct About {
     /// Print all options
     #[arg(long, short = '?', aliases = HELP_PARTS, action = ArgAction::HelpLong)]
     help_all: Option<bool>,
+    /// Ignored: each tool has one form of text
+    #[arg(long, hide = true)]
+    text_fancy: bool,
 }
 
 /// Reads arguments as Pacemaker's tools do: of what is there twice the last counts, and a value may
