@@ -117,7 +117,8 @@ fn a_service_that_has_crashed_behind_a_slow_action_is_an_error() {
         let resources = vec![serde_json::from_value(db).unwrap()];
         let known =
             Knowledge { facts: vec![OwnFacts { hold_ups, ..OwnFacts::default() }], ..knowledge() };
-        let found = waits::problems(&known, &[], &Placement { resources, ..Placement::default() });
+        let found =
+            waits::problems(&known, &[], &Placement { resources, ..Placement::default() }, &[]);
         Vec::from_iter(found.into_iter().map(|one| (one.severity, one.text)))
     };
     let waits = "db waits for the migration of app on n1, at most 1718 s more";
