@@ -121,6 +121,10 @@ pub enum AnyCommand {
         user: String,
         node: Name,
     },
+    Annotate {
+        back: u8,
+        message: String,
+    },
     /// The difference between the present configuration and an edited one.
     Patch(#[arbitrary(with = few::<Edit, 4>)] Vec<Edit>),
     PatchBytes(Vec<u8>),
@@ -191,6 +195,7 @@ const _: fn(&Command) = |command| match command {
     | Command::ReleaseAttribute { .. }
     | Command::Fail { .. }
     | Command::Sign { .. }
+    | Command::Annotate { .. }
     | Command::PatchConfig { .. }
     | Command::Disable { .. }
     | Command::Fence { .. }
@@ -422,6 +427,10 @@ impl AnyCommand {
                 index: state.index().saturating_sub((back % 8).into()),
                 user: user.clone(),
                 node: node.text(),
+            },
+            AnyCommand::Annotate { back, message } => Command::Annotate {
+                index: state.index().saturating_sub((back % 8).into()),
+                message: message.clone(),
             },
             AnyCommand::Patch(edits) => {
                 let mut wanted = state.cib().clone();

@@ -191,6 +191,7 @@ pub struct Cluster {
     ticket_holders: Holders,
     /// From level 7 on: where each service may run.
     ledger: Ledger,
+    messages: changelog::Messages,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -255,6 +256,7 @@ impl Cluster {
             latest_services: LatestServices::new(),
             ticket_holders: Holders::new(),
             ledger: Ledger::default(),
+            messages: changelog::Messages::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,
@@ -503,6 +505,10 @@ impl Cluster {
             Command::RemoveNode { node } => self.remove_node(node, news),
             Command::AdmitNode { node, key } => {
                 self.admit_node(node, key);
+                Ok(())
+            }
+            Command::Annotate { index, message } => {
+                self.annotate(index, message);
                 Ok(())
             }
             Command::Sign { index, user, node } => {

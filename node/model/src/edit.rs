@@ -21,6 +21,8 @@ pub mod operation;
 pub mod option;
 pub mod place;
 #[doc(hidden)]
+pub mod protection;
+#[doc(hidden)]
 pub mod runtime;
 pub mod sum;
 pub mod update;

@@ -6,13 +6,14 @@
 
 mod admission;
 mod capacity;
-mod durations;
 #[doc(hidden)]
 pub mod fence_devices;
 mod outlook;
 mod requested;
 #[doc(hidden)]
 pub mod strategy;
+#[doc(hidden)]
+pub mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -31,8 +32,6 @@ use crate::cluster::status;
 
 pub use admission::outside_own_schema;
 pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing};
-#[doc(hidden)]
-pub use durations::misread_durations;
 
 /// The value of `crm-debug-origin` for results that Lockstep writes.
 const ORIGIN: &str = "lockstep";

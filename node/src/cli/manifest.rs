@@ -3,10 +3,13 @@
 //! [`Manifest::read`] translates a file into the elements of a CIB. [`merge()`] writes these into the cluster's CIB in
 //! place, so that ids and unnamed settings stay. [`export()`] goes the other way.
 
+mod alone;
 #[cfg(any(test, fuzzing))]
 pub(super) mod claim;
 mod export;
+mod interventions;
 mod keys;
+mod marks;
 mod merge;
 mod modes;
 mod print;
@@ -25,6 +28,7 @@ use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::spelling::nearest;
 
 pub(super) use export::{Export, export};
+pub(super) use keys::OPERATIONS;
 pub(super) use merge::merge;
 pub(super) use schema::schema;
 
@@ -61,16 +65,26 @@ pub(super) struct Merged {
     pub(super) cib: Document,
     /// The elements that the manifest names, with their positions in it.
     pub(super) named: BTreeMap<ElementId, Position>,
-    /// New primitives that are to get the operations which their agents recommend.
+    /// The primitives that are to get the operations which their agents recommend.
     pub(super) without_operations: Vec<ElementId>,
     /// What pruning would have deleted.
     pub(super) kept: Vec<String>,
-    /// The interventions and the state in the manifest that differ from the cluster's.
+    /// The state of nodes and agents in the manifest that differs from the cluster's.
     pub(super) left_alone: Vec<String>,
+    /// The interventions that only the cluster or only the manifest has. They stay as they are.
+    pub(super) interventions: Vec<String>,
     /// The sources that had no value, so that the cluster keeps its own.
     pub(super) unset: Vec<String>,
     /// The elements whose values are outside of the file.
     pub(super) secrets: Vec<ElementId>,
+}
+
+impl Merged {
+    /// The position in the manifest of an element, or of the nearest one around it.
+    pub(super) fn origin(&self, e: ElementId) -> Option<Position> {
+        let mut around = std::iter::successors(Some(e), |e| self.cib.parent(*e));
+        around.find_map(|e| self.named.get(&e).copied())
+    }
 }
 
 /// Why a file cannot be applied.

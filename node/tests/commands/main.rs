@@ -24,6 +24,7 @@ mod nodes;
 mod on_file;
 mod operations;
 mod pairs;
+mod pipelines;
 mod real_agents;
 mod resources;
 mod rights;

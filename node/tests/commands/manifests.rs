@@ -3,7 +3,7 @@
 use crate::harness::{TestCluster, dummy};
 
 impl TestCluster {
-    fn write(&self, name: &str, text: &str) {
+    pub(crate) fn write(&self, name: &str, text: &str) {
         std::fs::write(self.path(name), text).unwrap();
     }
 
@@ -85,7 +85,11 @@ fn what_a_file_or_a_revert_deletes_is_first_stopped_as_it_was_configured() {
     in_order("revert", &["stopped db2 ", "started db "]);
 
     cluster.ok("lockstep node maintenance n1");
-    cluster.prints("lockstep config apply base.toml --prune --dry-run", "store does not stop");
+    cluster.ends(
+        "lockstep config apply base.toml --prune --dry-run",
+        1,
+        "Obstacle\n  store does not",
+    );
     cluster.ends("lockstep config apply base.toml --prune", 1, "nothing was applied");
     cluster.ok("lockstep node ready n1 --wait && lockstep config apply db.toml --prune --check");
     assert!(cluster.path("slow.state").exists());
@@ -134,7 +138,7 @@ fn a_mistake_in_a_manifest_is_refused_with_its_place_and_the_likely_word() {
         cluster.ends("lockstep config apply bad.toml --check", 78, &format!("line {place}: "));
         cluster.ends("lockstep config apply bad.toml", 78, says);
     }
-    cluster.ends("lockstep config verify bad.toml", 65, "config apply bad.toml --check");
+    cluster.ends("lockstep config replace bad.toml", 65, "config apply bad.toml --check");
     assert_eq!(cluster.version(), before);
 }
 
@@ -215,7 +219,7 @@ fn xml_gets_the_checks_of_the_commands() {
     let undeclared = "<instance_attributes id='p'><nvpair id='q' name='colour' value='x'/></instance_attributes>";
     cluster.write("a.xml", &with(undeclared));
     cluster.ends("lockstep config replace a.xml", 0, "colour");
-    cluster.ends("lockstep resource update db --op stop.timeout=1.5min", 0, "is read as 60 s");
+    cluster.ends("lockstep resource update db --op stop.timeout=1.5min", 78, "is read as 60 s");
 }
 
 #[test]

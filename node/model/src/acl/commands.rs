@@ -58,6 +58,7 @@ impl Rights {
             | Command::Rollout { .. }
             | Command::Rotation { .. }
             | Command::Sign { .. }
+            | Command::Annotate { .. }
             | Command::SwitchedOff { .. }
             | Command::Understands { .. } => Err(self.denied("do what only root may do")),
         }

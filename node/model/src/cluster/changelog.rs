@@ -3,7 +3,7 @@
 //! It has the objects that differ, not words about them, so versions that word a change differently still agree on the
 //! state. Promotion scores, and nodes that join or are removed, are not recorded.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
@@ -27,6 +27,10 @@ const MAX_BYTES: usize = 8 << 20;
 
 /// The user behind an agent's changes.
 pub const AGENT: &str = "an agent";
+
+/// From level 7 on: the messages of the recorded changes, by the log indexes of those.
+#[doc(hidden)]
+pub type Messages = BTreeMap<u64, String>;
 
 /// One change of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -192,6 +196,20 @@ impl Cluster {
     /// The latest changes of the configuration.
     pub fn changelog(&self) -> &Changelog {
         &self.additions.changelog
+    }
+
+    #[doc(hidden)]
+    pub fn messages(&self) -> &Messages {
+        &self.messages
+    }
+
+    /// Also drops the messages of changes that are no longer recorded.
+    pub(super) fn annotate(&mut self, index: u64, message: String) {
+        if Feature::KeepsMessages.is_in(self.versions.level()) {
+            self.messages.insert(index, message);
+            let changelog = &self.additions.changelog;
+            self.messages.retain(|index, _| changelog.iter().any(|change| change.index == *index));
+        }
     }
 
     /// `None` if the command is not recorded.

@@ -234,6 +234,9 @@ pub enum Command {
     /// Take a step in the replacement of the cluster's authority.
     #[doc(hidden)]
     Rotation { step: RotationStep },
+    /// Give the change with this log index a message, for the history.
+    #[doc(hidden)]
+    Annotate { index: u64, message: String },
 }
 
 /// A step of a [rotation](super::nodes::rotation).
@@ -381,6 +384,7 @@ impl Command {
             Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
             Self::Overtake { .. } => Feature::Overtakes.since(),
             Self::Rotation { .. } => Feature::RotatesAuthority.since(),
+            Self::Annotate { .. } => Feature::KeepsMessages.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

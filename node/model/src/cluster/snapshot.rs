@@ -21,6 +21,7 @@ use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
+use super::changelog::Messages;
 use super::fencing::records::Fencings;
 use super::fencing::senders::Senders;
 use super::ledger::Ledger;
@@ -72,10 +73,12 @@ struct Snapshot {
 }
 
 /// Layout 9. Layouts 8, 7, 5 and 4, which are still written for older members, each lack one more part at the end.
-type Newest = (Snapshot, Earlier, Additions, OfLevel6, Ledger);
+type Newest = (Snapshot, Earlier, Additions, OfLevel6, OfLevel7);
 
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
+
+type OfLevel7 = (Ledger, Messages);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -134,7 +137,7 @@ impl Frozen {
     }
 
     fn write(&self, to: impl Write) -> io::Result<()> {
-        let Self { layout, parts: (snapshot, earlier, additions, of_level_6, ledger) } = self;
+        let Self { layout, parts: (snapshot, earlier, additions, of_level_6, of_level_7) } = self;
         let mut to = BufWriter::new(to);
         to.write_all(&layout.to_le_bytes())?;
         codec::write(snapshot, &mut to)?;
@@ -150,9 +153,9 @@ impl Frozen {
             codec::write(of_level_6, &mut to)?;
         }
         if *layout >= 9 {
-            codec::write(ledger, &mut to)?;
+            codec::write(of_level_7, &mut to)?;
         } else {
-            debug_assert_eq!(*ledger, Ledger::default(), "lost in layout {layout}");
+            debug_assert_eq!(*of_level_7, OfLevel7::default(), "lost in layout {layout}");
         }
         to.flush()
     }
@@ -213,7 +216,7 @@ fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
         lacking.extend(codec::encode(&OfLevel6::default()));
     }
     if layout < 9 {
-        lacking.extend(codec::encode(&Ledger::default()));
+        lacking.extend(codec::encode(&OfLevel7::default()));
     }
     codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
 }
@@ -265,6 +268,7 @@ impl Cluster {
             latest_services,
             ticket_holders,
             ledger,
+            messages,
             derived: _,
             policy: _,
         } = self;
@@ -306,7 +310,8 @@ impl Cluster {
             latest_services.clone(),
             ticket_holders.clone(),
         );
-        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6, ledger.clone());
+        let of_level_7 = (ledger.clone(), messages.clone());
+        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6, of_level_7);
         Frozen { layout: versions.layout(), parts }
     }
 
@@ -316,7 +321,7 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6, ledger) = decode(bytes)?;
+        let (snapshot, earlier, additions, of_level_6, (ledger, messages)) = decode(bytes)?;
         let (
             lives,
             [carried, carried_before],
@@ -355,6 +360,7 @@ impl Cluster {
             latest_services,
             ticket_holders,
             ledger,
+            messages,
             earlier,
             additions,
             derived: Derived::new(name),

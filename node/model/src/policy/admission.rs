@@ -10,11 +10,13 @@ use lockstep_engine::schema::{self, Version, Violation};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
-use super::{FAILED, fence_devices, misread_durations};
+use super::values::wrong_values;
+use super::{FAILED, fence_devices};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
+use crate::edit::protection::PROTECTED;
 use crate::support::{self, Missing};
 
 /// The error about a missing fence device.
@@ -138,10 +140,11 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
         place: missing.place,
         text: missing.text.clone(),
     });
-    let misread = misread_durations(&cib).into_iter().map(|(e, text)| Note {
+    let misread = wrong_values(&cib).into_iter().filter(|wrong| !wrong.is_reported);
+    let misread = misread.map(|wrong| Note {
         severity: Severity::Warning,
-        place: cib.nearest_position(e),
-        text,
+        place: cib.nearest_position(wrong.element),
+        text: wrong.text,
     });
     let in_health = guarded(|| findings_in_health(&configured, now)).unwrap_or_default();
     let mut notes: Vec<Note> = Vec::new();
@@ -213,6 +216,11 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     // Without a status, every node looks lost. What the other passes find follows from that.
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
     let mut without_effect = verify::without_effect(configured, &cluster);
+    // The commands read this option, and the engine does not know it.
+    without_effect.retain(|found| {
+        let name = found.element.and_then(|e| configured.attr(e, "name"));
+        found.severity != Severity::Notice || name != Some(PROTECTED)
+    });
     without_effect.extend(fence_devices::warnings(
         configured,
         &cluster,

@@ -1,12 +1,15 @@
 //! `lockstep config`: shows and changes the cluster's configuration.
 
 mod apply;
+mod checks;
 mod diff;
 mod edit;
+mod expected;
 mod export;
 mod replace;
 mod report;
 mod retire;
+mod verify;
 mod versions;
 
 use std::path::{Path, PathBuf};
@@ -14,23 +17,18 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
-use lockstep_daemon::api::types::NoteText;
-use lockstep_engine::parse::{Document, Limits};
-use lockstep_model::controller::halves;
+use lockstep_engine::parse::Document;
 use lockstep_model::edit::section;
-use lockstep_model::policy::{self};
 
 use crate::cli::manifest;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
-use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Live, parse_cib};
-use crate::cli::shared::notes::not_admitted;
 use crate::cli::shared::operate::Wait;
 use crate::cli::shared::review::Changing;
 use crate::cli::shared::wait::Waiting;
-use crate::cli::shared::{cib_file, notes, output};
+use crate::cli::shared::{cib_file, manifest_file, output};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -121,10 +119,12 @@ enum Command {
     #[command(after_help = "Example: lockstep config schema > cluster.schema.json")]
     Schema,
     /// Check a configuration for errors and warnings, without applying it
+    ///
+    /// A file needs no cluster. A manifest is checked as the whole configuration of the nodes that it names.
     #[command(after_help = "Example: lockstep config verify cib.xml\n\n\
         To ask the machines whether they could run the services, use `check`.")]
     Verify {
-        /// File with a CIB, or - for standard input; by default the running cluster's CIB
+        /// File with a CIB or a manifest, or - for standard input; by default the running cluster's CIB
         file: Option<PathBuf>,
         /// Print as JSON
         #[arg(long)]
@@ -178,7 +178,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::Revert { version, then } => versions::revert(version.as_deref(), &then),
         Command::Export(arguments) => export::run(&arguments),
         Command::Schema => output::json(&manifest::schema()),
-        Command::Verify { file, json, target } => verify(file.as_deref(), json, &target),
+        Command::Verify { file, json, target } => verify::run(file.as_deref(), json, &target),
     }
 }
 
@@ -221,49 +221,6 @@ fn sections(cib: &Document) -> Vec<&str> {
     all.chain(sections.map(|e| cib.name(e))).collect()
 }
 
-fn verify(file: Option<&Path>, json: bool, target: &Target) -> Outcome {
-    let (name, cib) = match file {
-        Some(file) => (file.display().to_string(), read(file)?),
-        None => {
-            let cib = Live::new(target)?.send(Client::cib)?;
-            ("the cluster's configuration".to_owned(), cib.into_bytes())
-        }
-    };
-    let admitted = policy::admit(&cib, Live::now()).map_err(|error| not_admitted(&name, &error))?;
-    let notes = admitted.notes.into_iter().chain(policy::outside_own_schema(&cib));
-    let given = Document::parse(&cib, &Limits::default());
-    let of_agents = given.iter().flat_map(|cib| {
-        let proposal = Proposal { name: &name, cib, origin: &|e| cib.position(e) };
-        proposal.agent_notes(None, &mut Catalog::lenient())
-    });
-    let notes: Vec<NoteText> = notes.chain(of_agents).map(Into::into).collect();
-    if json {
-        output::json(&notes)?;
-    } else {
-        notes.iter().try_for_each(|note| output::print(&notes::line(&name, note)))?;
-    }
-    if !json && let Some(warning) = half_cannot_go_on(&admitted.cib, target) {
-        output::print(&format!("{name}: warning: {warning}\n"))?;
-    }
-    // As in `crm_verify`, an error counts even if the engine can make a plan in spite of it.
-    match notes.iter().any(|note| note.severity == "error") {
-        true => Err(Failure::new(Exit::Config, "")),
-        false if json => Ok(()),
-        false => output::print(&format!("{name}: valid\n")),
-    }
-}
-
-/// A warning if half of the present controllers could not continue alone; `None` also if no
-/// controller answers.
-fn half_cannot_go_on(cib: &Document, target: &Target) -> Option<String> {
-    let live = Live::new(target).ok()?;
-    let members = live.members().ok()?;
-    let voters =
-        members.members.iter().filter(|member| ["leader", "voter"].contains(&&*member.role));
-    let voters: Vec<&str> = voters.map(|member| member.node.as_str()).collect();
-    halves::warning(cib, Live::now(), &voters)
-}
-
 fn is_epoch(text: &str) -> bool {
     let number = |text: &str| text.parse::<u64>().is_ok();
     text.split_once('.').is_some_and(|(admin, epoch)| number(admin) && number(epoch))
@@ -273,8 +230,7 @@ fn is_epoch(text: &str) -> bool {
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let bytes =
         cib_file::bytes(&cib_file::Source::file(path)).map_err(|error| unreadable(path, &error))?;
-    let is_manifest = path.extension().is_some_and(|kind| kind == "toml" || kind == "json");
-    if is_manifest && Document::parse(&bytes, &Limits::default()).is_err() {
+    if manifest_file::is_manifest(path, &bytes) {
         let path = path.display();
         let message = format!(
             "{path}: this is not XML; for a manifest, use `lockstep config apply {path} --check`"

@@ -15,6 +15,7 @@ use lockstep_base::machine::free_space;
 
 use crate::cli::local_cluster::{LocalCluster, cluster};
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::manifest_file;
 use crate::cli::shared::process::runtime;
 
 /// With more nodes, the files are kept in memory: each node writes to its journal before it does anything, which would
@@ -33,7 +34,7 @@ const MEMORY: &str = "/dev/shm";
 #[derive(Debug, clap::Args)]
 #[command(long_about = None, after_help = "Examples:\n  lockstep demo\n  lockstep demo --cib cib.xml")]
 pub(crate) struct Args {
-    /// Use this configuration instead of the built-in cluster
+    /// Use this CIB or manifest instead of the built-in cluster
     #[arg(long, value_name = "FILE")]
     cib: Option<PathBuf>,
     /// Folder for all files, which must be new or empty
@@ -46,7 +47,10 @@ pub(crate) struct Args {
 
 pub(crate) fn run(arguments: Args) -> Outcome {
     let cluster = match &arguments.cib {
-        Some(path) => cluster::from_file(path)?,
+        Some(path) => match manifest_file::as_cib(path)? {
+            Some(cib) => cluster::from_cib(path, cib.to_xml().as_bytes())?,
+            None => cluster::from_file(path)?,
+        },
         None => cluster::built_in(),
     };
     let nodes = cluster.controllers.len() + cluster.others.len();

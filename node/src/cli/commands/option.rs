@@ -153,14 +153,16 @@ fn unset(name: &str, force: Force, then: &ChangeArgs) -> Outcome {
     finish(&live, then, &done, &changed, None)
 }
 
+/// Checks that something reads an option.
+pub(super) fn check_name(name: &str) -> Outcome {
+    known(name).map_err(|unknown| {
+        Failure::new(Exit::NoSuch, format!("{unknown}\n--force sets it for agents that read it"))
+    })
+}
+
 /// Checks that something reads an option with this value.
-pub(super) fn check(name: &str, value: &str) -> Outcome {
-    if let Err(unknown) = known(name) {
-        return Err(Failure::new(
-            Exit::NoSuch,
-            format!("{unknown}\n--force sets it for agents that read it"),
-        ));
-    }
+fn check(name: &str, value: &str) -> Outcome {
+    check_name(name)?;
     let values = option_spec(name).map(|spec| spec.values);
     let Some(values) = values.filter(|values| !values.accept(value)) else {
         return Ok(());

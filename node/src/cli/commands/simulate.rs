@@ -18,7 +18,7 @@ use crate::cli::shared::arguments::{OutputAs, Target};
 use crate::cli::shared::cib_file::{self, Source, Unreadable};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
-use crate::cli::shared::output;
+use crate::cli::shared::{manifest_file, output};
 
 pub(crate) use plain::plain;
 
@@ -33,7 +33,7 @@ pub(crate) use plain::plain;
         lockstep simulate -L -S -f node2              … if node2 of the running cluster failed\n\n\
         This shows the engine's plan. For the outage that a failure would cause, use `drill`.")]
 pub(crate) struct Args {
-    /// Read the CIB from FILE (plain or .bz2)
+    /// Read the CIB from FILE (plain or .bz2), or a manifest (.toml or .json) for a new cluster
     #[arg(short = 'x', long, value_name = "FILE")]
     xml_file: Option<PathBuf>,
     /// Read the CIB from standard input (the default, except on a terminal)
@@ -196,6 +196,12 @@ fn execute(args: &Args) -> Outcome {
         let message = "--in-place needs a file: a simulation never changes the cluster";
         return Err(Failure::new(Exit::Usage, message));
     }
+    if let Some(file) = args.xml_file.as_deref().filter(|_| args.in_place)
+        && manifest_file::as_cib(file)?.is_some()
+    {
+        let message = "--in-place would overwrite the manifest with a CIB: use --save-output";
+        return Err(Failure::new(Exit::Usage, message));
+    }
     let (name, mut cib) = match &args.given {
         Some(text) => read_source(&Source::Text(text.clone()))?,
         None if args.live_check || args.has_no_input() => read_live(&args.target)?,
@@ -241,9 +247,14 @@ fn execute(args: &Args) -> Outcome {
     }
 }
 
-/// Reads a CIB from a file or from standard input, and upgrades it to the newest schema. Also
+/// Reads a CIB or a manifest from a file, or a CIB from standard input, and upgrades it to the newest schema. Also
 /// returns the name of the source, for messages.
 pub(crate) fn read(file: Option<&Path>) -> Result<(String, Document), Failure> {
+    if let Some(file) = file
+        && let Some(cib) = manifest_file::as_cib(file)?
+    {
+        return Ok((file.display().to_string(), cib));
+    }
     read_source(&file.map_or(Source::StandardInput, Source::file))
 }
 

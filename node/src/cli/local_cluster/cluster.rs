@@ -59,11 +59,17 @@ pub fn built_in() -> LocalClusterConfig {
 /// # Errors
 /// If the file cannot be read, is not a CIB, or has too many nodes for one machine.
 pub fn from_file(path: &Path) -> Result<LocalClusterConfig, LocalClusterError> {
+    let bytes = bounded::bytes(path, MAX_CIB_MIB).map_err(|error| {
+        LocalClusterError::new(Exit::NoInput, format!("{}: {error}", path.display()))
+    })?;
+    from_cib(path, &bytes)
+}
+
+/// The same for a CIB that was made from a file.
+pub(crate) fn from_cib(path: &Path, bytes: &[u8]) -> Result<LocalClusterConfig, LocalClusterError> {
     let named =
         |exit, text: String| LocalClusterError::new(exit, format!("{}: {text}", path.display()));
-    let bytes = bounded::bytes(path, MAX_CIB_MIB)
-        .map_err(|error| named(Exit::NoInput, error.to_string()))?;
-    let admitted = policy::admit(&bytes, Clock::start().local()).map_err(|error| {
+    let admitted = policy::admit(bytes, Clock::start().local()).map_err(|error| {
         let exit = if error.malformed { Exit::BadData } else { Exit::Config };
         let hint = error.hint.as_ref().map(|hint| format!("\n{hint}"));
         named(exit, format!("{error}{}", hint.unwrap_or_default()))

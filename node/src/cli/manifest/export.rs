@@ -3,15 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_daemon::analysis::redact::without_secret;
+use lockstep_engine::config::{OPERATION_OPTIONS, OptionSpec, RESOURCE_OPTIONS};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::spelling::misspelt;
 use lockstep_model::edit::{self, constrain, is_true, nvpairs, option, update};
 use lockstep_model::orders::{AgentName, SECRET};
+use lockstep_model::policy::values::wrong_values_of;
 
 use super::keys::{self, CONSTRAINTS};
 use super::merge::is_implied;
 use super::print;
-use super::treatment::{Treatment, disables, is_plain_set, is_set, label};
+use super::treatment::{
+    Treatment, configured, disables, is_plain_set, is_set, label, referenced_ids,
+};
 use super::tree::{Item, Value};
 
 /// A manifest, ready to be printed.
@@ -76,21 +81,6 @@ pub(crate) fn export(cib: &Document) -> Export {
     }
 }
 
-fn configured(cib: &Document) -> impl Iterator<Item = ElementId> {
-    cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.descendants(e))
-}
-
-/// The ids that other elements refer to. The short form has none for sets, pairs and operations.
-fn referenced_ids(cib: &Document) -> BTreeSet<&str> {
-    let mut ids = BTreeSet::new();
-    for e in configured(cib) {
-        ids.extend(["id-ref", "reference"].into_iter().filter_map(|name| cib.attr(e, name)));
-        ids.extend(cib.id(e).filter(|_| cib.name(e) == "obj_ref"));
-        ids.extend(cib.attr(e, "xpath").into_iter().flat_map(|path| path.split(['"', '\''])));
-    }
-    ids
-}
-
 /// Removes what a manifest does not control, and lists without entries. Returns the unknown options among that.
 fn strip(cib: &mut Document, referenced: &BTreeSet<&str>) -> Vec<String> {
     const GENERATED: [&str; 3] = ["dc-version", "cluster-infrastructure", "last-lrm-refresh"];
@@ -137,6 +127,18 @@ fn are_keys<'k>(keys: impl IntoIterator<Item = &'k str>) -> bool {
         .all(|key| !key.is_empty() && !key.contains(char::is_control) && seen.insert(key))
 }
 
+/// Whether a pair or an operation has a name or a value that the JSON Schema calls a mistake. Then it stays XML.
+fn is_odd(cib: &Document, e: ElementId) -> bool {
+    let name = cib.attr(e, "name").unwrap_or_default();
+    let options = RESOURCE_OPTIONS.iter().chain(OPERATION_OPTIONS).flat_map(OptionSpec::names);
+    let meant = match cib.parent(e).map(|list| cib.name(list)) {
+        Some("operations") => misspelt(name, keys::OPERATIONS, 1),
+        Some("meta_attributes") => misspelt(name, options, 1),
+        _ => None,
+    };
+    meant.is_some_and(|meant| meant != name) || !wrong_values_of(cib, e).is_empty()
+}
+
 /// Its methods return `None` for an element that has no short form.
 struct Writer<'c> {
     cib: &'c Document,
@@ -169,7 +171,8 @@ impl<'c> Writer<'c> {
         for set in cib.children_named(owner, kind) {
             (is_plain_set(cib, set) && self.is_anonymous(set, &[], &["nvpair"])).then_some(())?;
             for pair in cib.children(set) {
-                self.is_anonymous(pair, &["name", "value"], &[]).then_some(())?;
+                (self.is_anonymous(pair, &["name", "value"], &[]) && !is_odd(cib, pair))
+                    .then_some(())?;
                 pairs.push((pair, nvpairs::name_and_value(cib, pair)?));
             }
         }
@@ -321,7 +324,7 @@ impl<'c> Writer<'c> {
         for list in cib.children_named(primitive, "operations") {
             self.is_anonymous(list, &[], &["op"]).then_some(())?;
             for op in cib.children(list) {
-                self.is_anonymous(op, &attributes, &[]).then_some(())?;
+                (self.is_anonymous(op, &attributes, &[]) && !is_odd(cib, op)).then_some(())?;
                 let name = cib.attr(op, "name").filter(|name| !name.contains(':'))?;
                 let key = cib
                     .attr(op, "role")
@@ -349,6 +352,10 @@ impl<'c> Writer<'c> {
         let mut rest = BTreeMap::from_iter(
             cib.attrs(e).filter(|(name, value)| !is_implied(cib, e, name, value)),
         );
+        let is_known = |(key, value): (&&str, &&str)| {
+            keys::words_of(key).is_none_or(|all| all.contains(value))
+        };
+        rest.iter().all(is_known).then_some(())?;
         let mut keys = Vec::new();
         for (key, attribute) in kind.required {
             keys.push(text(key, rest.remove(attribute)?));

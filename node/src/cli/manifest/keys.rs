@@ -28,17 +28,17 @@ pub(super) const FILE: &[Key] = &[
 
 pub(super) const NODE: &[Key] = &[
     key("attributes", "settings", "Attributes for rules"),
-    key("capacity", "settings", "What the node offers, for example cpu = 8"),
+    key("capacity", "amounts", "What the node offers, for example cpu = 8"),
     XML,
 ];
 
 pub(super) const RESOURCE: &[Key] = &[
-    key("agent", "text", "Agent, for example ocf:heartbeat:IPaddr2 or fence_ipmilan"),
+    key("agent", "agent", "Agent, for example ocf:heartbeat:IPaddr2 or fence_ipmilan"),
     key("members", "names", "Members of a group, in the order in which they start"),
     key("description", "text", "A text for people"),
-    key("parameters", "settings", "Parameters of the agent"),
+    key("parameters", "parameters", "Parameters of the agent"),
     key("options", "resource-options", "Options of the resource"),
-    key("needs", "settings", "What it takes of a node's capacity, for example cpu = 2"),
+    key("needs", "amounts", "What it takes of a node's capacity, for example cpu = 2"),
     key("op", "operations", "All of its operations; by default those that the agent recommends"),
     key("clone", "clone", "true, or options of the clone: it runs on all nodes"),
     key("clone-name", "text", "Name of the clone; by default NAME-clone"),
@@ -74,6 +74,20 @@ pub(super) const RESOURCE_SETS: &[(&str, &str)] = &[
     ("parameters", "instance_attributes"),
     ("options", "meta_attributes"),
     ("needs", "utilization"),
+];
+
+/// The operations that the cluster asks for. Agents may have further ones.
+pub(crate) const OPERATIONS: [&str; 10] = [
+    "start",
+    "stop",
+    "monitor",
+    "promote",
+    "demote",
+    "notify",
+    "reload",
+    "reload-agent",
+    "migrate_to",
+    "migrate_from",
 ];
 
 /// The settings of an operation. Its name and its role are its key: `monitor:Promoted`.
@@ -128,6 +142,20 @@ pub(super) const CONSTRAINTS: [Constraint; 4] = [
         default_score: None,
     },
 ];
+
+/// The values of a constraint's key, if there are only a few.
+pub(super) fn words_of(key: &str) -> Option<&'static [&'static str]> {
+    Some(match key {
+        "role" | "rsc-role" | "with-rsc-role" => {
+            &["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"]
+        }
+        "first-action" | "then-action" => &["start", "promote", "demote", "stop"],
+        "kind" => &["Optional", "Mandatory", "Serialize"],
+        "resource-discovery" => &["always", "never", "exclusive"],
+        "loss-policy" => &["stop", "demote", "fence", "freeze"],
+        _ => return None,
+    })
+}
 
 impl Constraint {
     pub(super) fn kind(&self) -> &'static str {

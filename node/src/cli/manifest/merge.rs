@@ -12,8 +12,10 @@ use lockstep_model::edit::id::as_id;
 use lockstep_model::edit::operation::default_interval;
 use lockstep_model::edit::{self, option};
 
-use super::treatment::{Treatment, is_plain_set, is_set, label};
-use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, modes, sweep};
+use super::alone::remote_node;
+use super::marks::{self, is_marked};
+use super::treatment::{Treatment, is_plain_set, is_set, label, referenced_ids};
+use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, interventions, modes, sweep};
 
 pub(crate) fn merge(
     cib: &Document,
@@ -29,12 +31,15 @@ pub(crate) fn merge(
         wanted_resources: resources(wanted, wanted.child(wanted.root(), "resources")),
         first_new: cib.element_count(),
         without_ids: Vec::new(),
+        to_mark: Vec::new(),
+        spared: BTreeSet::new(),
         merged: Merged {
             cib: cib.clone(),
             named: BTreeMap::new(),
             without_operations: Vec::new(),
             kept: Vec::new(),
             left_alone: Vec::new(),
+            interventions: Vec::new(),
             unset: Vec::new(),
             secrets: Vec::new(),
         },
@@ -44,11 +49,22 @@ pub(crate) fn merge(
             places::section_or_new(&mut merge.merged.cib, &["configuration", wanted.name(section)]);
         merge.children(present, section)?;
     }
-    let Merge { mut merged, without_ids, first_new, .. } = merge;
-    sweep::sweep(&mut merged, unnamed, first_new)?;
+    let Merge { mut merged, mut without_ids, to_mark, spared, first_new, .. } = merge;
+    sweep::sweep(&mut merged, unnamed, first_new, &spared)?;
+    without_ids.extend(lacking_marks([cib, &merged.cib], to_mark));
     give_ids(&mut merged.cib, &without_ids);
-    modes::carry_over(cib, &mut merged.cib);
+    modes::carry_over(cib, &mut merged.cib, unnamed);
     Ok(merged)
+}
+
+/// Those of these elements that the manifest has changed, and whose ids can get a mark.
+fn lacking_marks([before, after]: [&Document; 2], mut elements: Vec<ElementId>) -> Vec<ElementId> {
+    let referenced = referenced_ids(after);
+    elements.retain(|&e| {
+        let is_same = e.index() < before.element_count() && edit::is_same((before, e), (after, e));
+        !is_same && !is_marked(after, e) && after.id(e).is_none_or(|id| !referenced.contains(id))
+    });
+    elements
 }
 
 fn resources(cib: &Document, section: Option<ElementId>) -> BTreeMap<&str, ElementId> {
@@ -66,6 +82,10 @@ struct Merge<'m> {
     /// Elements with this index or a higher one are new.
     first_new: usize,
     without_ids: Vec<ElementId>,
+    /// The elements that get a mark if the manifest changes them. Those without ids get theirs in any case.
+    to_mark: Vec<ElementId>,
+    /// The elements that the manifest has, and leaves alone.
+    spared: BTreeSet<ElementId>,
     merged: Merged,
 }
 
@@ -73,16 +93,29 @@ impl Merge<'_> {
     fn element(&mut self, e: ElementId, w: ElementId) -> Result<(), Mistake> {
         self.merged.named.insert(e, self.manifest.place(w));
         self.attributes(e, w)?;
+        let is_former_switch = e.index() < self.first_new && marks::is_switch(&self.merged.cib, e);
+        if (is_former_switch || self.wanted.name(w) == "operations")
+            && identity(self.wanted, w).is_none()
+        {
+            self.to_mark.push(e);
+        }
         if self.manifest.without_operations.contains(&w) {
             self.adopt_operations(e, w);
         }
         self.children(e, w)
     }
 
-    /// A primitive without `op` keeps its operations, or gets the recommended ones if it is new.
+    /// A primitive without `op` gets the recommended operations if it is new, or if an earlier file had set its own.
     fn adopt_operations(&mut self, e: ElementId, w: ElementId) {
         let Merged { cib, named, without_operations, .. } = &mut self.merged;
-        if e.index() >= self.first_new {
+        let lists = Vec::from_iter(cib.children_named(e, "operations"));
+        if let [list] = lists[..]
+            && self.unnamed == Unnamed::Prune
+            && is_marked(cib, list)
+        {
+            cib.remove(list);
+            without_operations.push(e);
+        } else if e.index() >= self.first_new {
             without_operations.push(e);
         }
         let present = cib.children_named(e, "operations").flat_map(|list| cib.subtree(list));
@@ -152,7 +185,9 @@ impl Merge<'_> {
                     .filter(|e| !self.merged.named.contains_key(e))
                     .or_else(|| self.similar(parent, child)),
             };
-            if !self.leaves_alone(parent, present, child) {
+            if self.leaves_alone(parent, present, child) {
+                self.spared.extend(present);
+            } else {
                 let e = present.unwrap_or_else(|| self.create(parent, child));
                 self.element(e, child)?;
                 order.push(e);
@@ -188,6 +223,7 @@ impl Merge<'_> {
         for w in wanted.children(set) {
             let mut pairs = present.remove(&name_of(wanted, w)).unwrap_or_default();
             if self.leaves_alone(owner, pairs.first().copied(), w) {
+                self.spared.extend(pairs);
                 continue;
             }
             if pairs.is_empty() {
@@ -285,15 +321,32 @@ impl Merge<'_> {
         };
         let is_left = match Treatment::of(wanted, w) {
             Treatment::Foreign => true,
-            Treatment::Intervention => present.is_some() || !is_about_new_resources(),
+            Treatment::Intervention => {
+                present.map_or_else(|| !is_about_new_resources(), |e| !is_marked(cib, e))
+            }
             _ => false,
         };
-        let agrees =
-            |e| ["value", "node"].iter().all(|name| cib.attr(e, name) == wanted.attr(w, name));
-        if is_left && !present.is_some_and(agrees) {
-            self.merged.left_alone.push(label(wanted, w));
+        if is_left {
+            self.note_difference(present, w);
         }
         is_left
+    }
+
+    /// Notes how an element that is left alone differs from the manifest's.
+    fn note_difference(&mut self, present: Option<ElementId>, w: ElementId) {
+        let (wanted, Merged { cib, left_alone, interventions, .. }) =
+            (self.wanted, &mut self.merged);
+        let agrees = |name| present.is_some_and(|e| cib.attr(e, name) == wanted.attr(w, name));
+        let is_wanted = interventions::describe(wanted, w).is_some();
+        match present.and_then(|e| interventions::describe(cib, e)) {
+            Some(_) if is_wanted && agrees("node") => {}
+            Some(intervention) => interventions.push(intervention),
+            None if is_wanted => {
+                interventions.push(format!("only the file has {}", label(wanted, w)))
+            }
+            None if agrees("value") && agrees("node") => {}
+            None => left_alone.push(label(wanted, w)),
+        }
     }
 
     fn create(&mut self, parent: ElementId, w: ElementId) -> ElementId {
@@ -335,10 +388,7 @@ pub(super) fn is_implied(cib: &Document, e: ElementId, name: &str, value: &str) 
 
 fn is_remote_node(cib: &Document, name: &str) -> bool {
     let mut all = edit::section(cib, "resources").into_iter().flat_map(|e| cib.descendants(e));
-    all.any(|e| match cib.name(e) {
-        "primitive" => cib.id(e) == Some(name) && cib.attr(e, "type") == Some("remote"),
-        _ => edit::nvpairs::name_and_value(cib, e) == Some(("remote-node", name)),
-    })
+    all.any(|e| remote_node(cib, e) == Some(name))
 }
 
 /// Brings siblings of each kind into this order, and moves as few as possible.
@@ -352,12 +402,12 @@ fn arrange(cib: &mut Document, order: &[ElementId]) {
     }
 }
 
-/// Gives new sets, pairs and operations the ids that the commands would give them. Parents come first.
+/// Gives new sets, pairs and operations the ids that the commands would give them, with their marks. Parents come first.
 fn give_ids(cib: &mut Document, elements: &[ElementId]) {
     let all = cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.subtree(e));
     let mut taken = BTreeSet::from_iter(all.filter_map(|e| cib.id(e)).map(str::to_owned));
     for &e in elements {
-        let usual = as_id(&usual_id(cib, e));
+        let usual = as_id(&usual_id(cib, e)) + &marks::mark(cib, e).unwrap_or_default();
         let numbered = (1_u64..).map(|number| format!("{usual}-{number}"));
         let id = [usual.clone()].into_iter().chain(numbered).find(|id| !taken.contains(id));
         let id = id.unwrap_or_default();

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::parse::{Document, ElementId, Limits, Position};
+use lockstep_engine::parse::{Document, ElementId, Limits, Position, is_attribute_name};
 use lockstep_engine::places;
+use lockstep_model::edit::create::CannotCreate;
 use lockstep_model::edit::option;
 use lockstep_model::orders::AgentName;
 
@@ -99,6 +100,7 @@ impl Manifest {
         let by_name = BTreeMap::from_iter(entries.iter().map(|entry| (entry.key.as_str(), entry)));
         let mut grouped = BTreeSet::new();
         for entry in entries {
+            check_name(entry)?;
             entry.table_of(&keys::names(keys::RESOURCE))?;
             for member in members(entry)? {
                 check_member(member, &by_name, &mut grouped)?;
@@ -205,6 +207,7 @@ impl Manifest {
     }
 
     fn constraint(&mut self, entry: &Item) -> Read {
+        check_name(entry)?;
         let section = self.section("constraints");
         if entry.get("xml").is_some() {
             entry.table_of(&["xml"])?;
@@ -293,6 +296,14 @@ impl Manifest {
         }
         Ok(())
     }
+}
+
+/// Checks that the key of an entry can be an id.
+fn check_name(entry: &Item) -> Read {
+    if is_attribute_name(&entry.key) {
+        return Ok(());
+    }
+    Err(Mistake::new(entry.key_place, CannotCreate::BadId(entry.key.clone()).to_string()))
 }
 
 fn members(entry: &Item) -> Read<&[Item]> {

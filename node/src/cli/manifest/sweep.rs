@@ -5,19 +5,30 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, constrain};
 
-use super::treatment::{Treatment, disables, is_plain_set, is_set, label};
-use super::{Merged, Mistake, Unnamed, tree};
+use super::treatment::{Treatment, is_plain_set, is_set, label};
+use super::{Merged, Mistake, Unnamed, interventions, tree};
 
-/// Elements with the index `first_new` or a higher one are new.
+/// Elements with the index `first_new` or a higher one are new. The manifest has the `spared` ones, but leaves them alone.
 pub(super) fn sweep(
     merged: &mut Merged,
     unnamed: Unnamed,
     first_new: usize,
+    spared: &BTreeSet<ElementId>,
 ) -> Result<(), Mistake> {
     let before = merged.cib.clone();
     let new = constrain::all(&before).filter(|e| e.index() >= first_new);
     let new_subjects = new.filter_map(|e| subject(&before, e)).collect();
-    let mut sweep = Sweep { cib: &before, merged, unnamed, new_subjects, deleted: BTreeSet::new() };
+    let resources = merged.named.keys().filter(|e| edit::is_resource(&before, **e));
+    let resources = resources.filter_map(|e| before.id(*e)).collect();
+    let mut sweep = Sweep {
+        cib: &before,
+        merged,
+        unnamed,
+        spared,
+        resources,
+        new_subjects,
+        deleted: BTreeSet::new(),
+    };
     let configuration = before.child(before.root(), "configuration");
     for section in configuration.into_iter().flat_map(|e| before.children(e)) {
         before.children(section).try_for_each(|object| sweep.visit(object, Part::Separate))?;
@@ -56,6 +67,9 @@ struct Sweep<'s> {
     cib: &'s Document,
     merged: &'s mut Merged,
     unnamed: Unnamed,
+    spared: &'s BTreeSet<ElementId>,
+    /// The ids of the manifest's resources.
+    resources: BTreeSet<&'s str>,
     new_subjects: BTreeSet<Subject<'s>>,
     /// The ids of the deleted resources.
     deleted: BTreeSet<&'s str>,
@@ -70,19 +84,26 @@ impl Sweep<'_> {
             cib.children(e).try_for_each(|child| self.visit(child, part_of(cib, child)))?;
         } else if is_list {
             self.visit_list(e)?;
-        } else if disables(cib, e) {
-            self.merged.left_alone.push(label(cib, e));
         } else if Treatment::of(cib, e) != Treatment::Managed {
-            // The manifest has no say in it.
+            self.note_intervention(e);
         } else if self.unnamed == Unnamed::Prune || part == Part::Integral || self.is_superseded(e)
         {
             let resources = cib.subtree(e).filter(|e| edit::is_resource(cib, *e));
             self.deleted.extend(resources.filter_map(|e| cib.id(e)));
             self.merged.cib.remove(e);
         } else {
+            self.note_intervention(e);
             self.keep(e)?;
         }
         Ok(())
+    }
+
+    /// Notes an element that stays although the manifest lacks it, if it keeps the manifest's resources from running as usual.
+    fn note_intervention(&mut self, e: ElementId) {
+        let is_of_manifest = self.cib.attr(e, "rsc").is_none_or(|id| self.resources.contains(id));
+        if is_of_manifest && !self.spared.contains(&e) {
+            self.merged.interventions.extend(interventions::describe(self.cib, e));
+        }
     }
 
     fn is_named(&self, e: ElementId) -> bool {

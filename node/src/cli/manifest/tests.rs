@@ -119,7 +119,51 @@ fn interventions_and_the_state_of_agents_are_left_alone() {
         .replace("\"n1\"", "\"n2\"")
         + "[options]\nmaintenance-mode = true\n[nodes.n2]\nattributes = { standby = 'off', master-db = 1 }";
     assert_eq!(effect(&other, Unnamed::Prune), "");
-    assert_eq!(merged(&other, Unnamed::Prune).unwrap().left_alone.len(), 5);
+    let counts = |file: &str| {
+        merged(file, Unnamed::Prune).map(|it| (it.interventions.len(), it.left_alone.len()))
+    };
+    assert_eq!(
+        [EXPORT, &without, &other].map(|file| counts(file).unwrap()),
+        [(0, 0), (2, 0), (3, 2)]
+    );
+}
+
+/// The cluster after these files, with pruning.
+fn after(files: &[&str]) -> Document {
+    files.iter().fold(cluster(), |cib, file| {
+        merge(&cib, &Manifest::read(file.as_bytes()).unwrap(), Unnamed::Prune).unwrap().cib
+    })
+}
+
+#[test]
+fn what_a_file_has_set_ends_when_its_line_goes() {
+    let base = format!("{EXPORT}[resources.mail]\nagent = 'systemd:postfix'\n");
+    let group = base.replace("members =", "options.target-role = 'Stopped'\nmembers =");
+    let lines = [
+        "options.target-role = 'Stopped'",
+        "options.is-managed = false",
+        "options.maintenance = true",
+        "op.monitor.interval = '5s'",
+        "[defaults]\ntarget-role = 'Stopped'",
+        "[options]\nstop-all-resources = true",
+        "[nodes.n1]\nattributes.rack = 7",
+    ];
+    for file in lines.map(|line| base.clone() + line).iter().chain([&group]) {
+        let left = |files: &[&str]| changes::between(&after(&[&base]), &after(files)).sentences;
+        assert_ne!(left(&[file]), [""; 0], "{file}");
+        assert_eq!(left(&[file, file, &base]), [""; 0], "{file}");
+    }
+}
+
+#[test]
+fn a_switch_that_an_operator_has_changed_outlasts_the_line_of_the_file() {
+    let mut cib =
+        after(&[&EXPORT.replace("members =", "options.target-role = 'Started'\nmembers =")]);
+    let web = lockstep_model::edit::resource(&cib, "web").unwrap();
+    lockstep_model::edit::meta::disable(&mut cib, web);
+    let again = merge(&cib, &Manifest::read(EXPORT.as_bytes()).unwrap(), Unnamed::Prune).unwrap();
+    assert_eq!(again.cib.to_xml(), cib.to_xml());
+    assert!(again.interventions[0].contains("lockstep resource enable web"));
 }
 
 #[test]
@@ -194,6 +238,10 @@ fn a_mistake_has_its_line_its_column_and_the_likely_word() {
             "line 12, column 34: monitor has no key 'timeuot': did you mean 'timeout'?",
         ),
         (&WITH_XML.replace("score=\"1\"", "score=1"), "line 10, column 42: "),
+        ("<<<<<<< HEAD\n[options]", "line 1, column 1: this is a conflict of a merge"),
+        ("resources:\n  a:", "line 1, column 11: this looks like YAML"),
+        ("[options]\na\u{a0}= 1", "line 2, column 2: this is a no-break space"),
+        ("[resources.'my app']", "line 1, column 12: 'my app' cannot be a name"),
         ("# a failed export\n", "line 1, column 1: the file is empty"),
         (CLUSTER, "line 1, column 1: this is XML"),
     ] {

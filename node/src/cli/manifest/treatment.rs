@@ -1,5 +1,7 @@
 //! Decides which parts of a configuration a manifest controls.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::config::{Role, option_names};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::cluster::levels::versions::HOLD;
@@ -7,12 +9,14 @@ use lockstep_model::edit::hold::is_part_of_hold;
 use lockstep_model::edit::nvpairs;
 use lockstep_model::edit::runtime::{NODE_MODES, belongs_to_agent};
 
+use super::marks::is_marked;
+
 /// What an export and an application do with an element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Treatment {
     /// Exported, written, and pruned if the file lacks it.
     Managed,
-    /// Exported and written, but never pruned.
+    /// Exported and written, but not pruned, because an operator or an agent may have set it.
     Lasting,
     /// An operator's intervention. It is exported, but only written together with the resources that it is about.
     Intervention,
@@ -30,6 +34,7 @@ impl Treatment {
             _ if belongs_to_agent(cib, e) || is_part_of_hold(cib, e) => Self::Foreign,
             "rsc_location" if cib.id(e).is_some_and(is_move) => Self::Intervention,
             "node" => Self::Lasting,
+            "nvpair" if is_marked(cib, e) => Self::Managed,
             "nvpair" => Self::of_pair(cib, e).unwrap_or(Self::Managed),
             _ => Self::Managed,
         }
@@ -62,6 +67,21 @@ pub(super) fn disables(cib: &Document, e: ElementId) -> bool {
     let role = nvpairs::name_and_value(cib, e).filter(|(name, _)| *name == "target-role");
     role.is_some_and(|(_, role)| Role::parse(role) == Some(Role::Stopped))
         && !is_part_of_hold(cib, e)
+}
+
+pub(super) fn configured(cib: &Document) -> impl Iterator<Item = ElementId> {
+    cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.descendants(e))
+}
+
+/// The ids that other elements refer to. The short form has none for sets, pairs and operations.
+pub(super) fn referenced_ids(cib: &Document) -> BTreeSet<&str> {
+    let mut ids = BTreeSet::new();
+    for e in configured(cib) {
+        ids.extend(["id-ref", "reference"].into_iter().filter_map(|name| cib.attr(e, name)));
+        ids.extend(cib.id(e).filter(|_| cib.name(e) == "obj_ref"));
+        ids.extend(cib.attr(e, "xpath").into_iter().flat_map(|path| path.split(['"', '\''])));
+    }
+    ids
 }
 
 /// Whether an element is a set of names and values.

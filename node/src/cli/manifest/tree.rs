@@ -99,7 +99,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Item, Mistake> {
     let file = File::new(&text);
     let value = match text.trim_start().chars().next() {
         Some('{' | '/') => file.json()?,
-        Some('<') => {
+        Some('<') if conflict(&text).is_none() => {
             let text = "this is XML: `lockstep config replace` applies it, and \
                         `lockstep config export --format toml FILE` converts it";
             return Err(Mistake::new(START, text));
@@ -107,6 +107,12 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Item, Mistake> {
         _ => file.toml()?,
     };
     Ok(Item::new("the file", value))
+}
+
+/// The offset of a mark that git has left in a file.
+fn conflict(text: &str) -> Option<usize> {
+    let mut marks = text.match_indices("<<<<<<< ").map(|(at, _)| at);
+    marks.find(|at| *at == 0 || text[..*at].ends_with('\n'))
 }
 
 /// The text of a file, with the line ends of Unix. Windows saves a byte order mark, and sometimes UTF-16.
@@ -177,11 +183,30 @@ impl<'t> File<'t> {
     fn toml(&self) -> Result<Value, Mistake> {
         let table = DeTable::parse(self.text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start);
-            let text =
-                if self.is_in_bare_value(at) { "a text needs quotes" } else { error.message() };
-            self.mistake(at, text)
+            self.syntax_error(at, error.message())
         })?;
         self.toml_table(table.get_ref())
+    }
+
+    /// The parser's message, unless the file has a well-known mistake.
+    fn syntax_error(&self, offset: usize, message: &str) -> Mistake {
+        if let Some(at) = conflict(self.text) {
+            return self.mistake(at, "this is a conflict of a merge: resolve it");
+        }
+        let start = self.line_starts[self.position(offset).line as usize - 1];
+        let line = self.text[start..].lines().next().unwrap_or_default();
+        if let Some(at) = line.find('\u{a0}') {
+            return self.mistake(start + at, "this is a no-break space: write a plain one");
+        }
+        let is_yaml = line == "---" || line.contains(':') && !line.contains(['=', '"', '[', '{']);
+        let text = if self.is_in_bare_value(offset) {
+            "a text needs quotes"
+        } else if is_yaml {
+            "this looks like YAML: write TOML or JSON"
+        } else {
+            message
+        };
+        self.mistake(offset, text)
     }
 
     /// Whether an offset is in a value without quotes. The parser takes `freeze` for a misspelt `false`.
@@ -222,7 +247,7 @@ impl<'t> File<'t> {
     fn json(&self) -> Result<Value, Mistake> {
         let options = ParseOptions { allow_missing_commas: false, ..ParseOptions::default() };
         let parsed = jsonc_parser::parse_to_ast(self.text, &CollectOptions::default(), &options)
-            .map_err(|error| self.mistake(error.range().start, error.kind().to_string()))?;
+            .map_err(|error| self.syntax_error(error.range().start, &error.kind().to_string()))?;
         match &parsed.value {
             Some(ast::Value::Object(object)) => self.json_object(object),
             _ => Err(Mistake::new(START, "the file must be one JSON object")),

@@ -152,7 +152,8 @@ pub(super) const TABLE: &[(&str, Answer, &str)] = &[
     ("configure primitive …", Suggest, "resource create NAME AGENT PARAMETER=VALUE"),
     ("configure …", Suggest, "config edit"),
     ("edit", Run, "config edit"),
-    ("apply -f FILE …", Suggest, "config replace FILE"),
+    ("apply -f FILE …", Suggest, "config apply FILE"),
+    ("config apply -f FILE …", Suggest, "config apply FILE …"),
     ("ra list …", Run, "agent list …"),
     ("ra info AGENT …", Run, "agent metadata AGENT …"),
 ];

@@ -4,7 +4,7 @@ use super::*;
 use crate::cli::Cli;
 
 /// What was typed, and the whole answer.
-const EXAMPLES: [(&str, Answer, &str); 57] = [
+const EXAMPLES: [(&str, Answer, &str); 58] = [
     ("node unstandby n2", Answer::Run, "lockstep node online n2"),
     ("node unmaintenance n2", Answer::Run, "lockstep node ready n2"),
     ("resource relocate web n2", Answer::Run, "lockstep resource move web n2"),
@@ -79,7 +79,8 @@ const EXAMPLES: [(&str, Answer, &str); 57] = [
     ("status resources", Answer::Run, "lockstep resource list"),
     ("get nodes", Answer::Run, "lockstep node list"),
     ("drain n2", Answer::Run, "lockstep node standby n2"),
-    ("apply -f cib.xml", Answer::Suggest, "lockstep config replace cib.xml"),
+    ("apply -f a.toml", Answer::Suggest, "lockstep config apply a.toml"),
+    ("config apply -f a.toml --prune", Answer::Suggest, "lockstep config apply a.toml --prune"),
     ("stop we'b;x", Answer::Run, r"lockstep resource disable 'we'\''b;x'"),
     ("configure property a=b", Answer::Run, "lockstep option set a=b"),
 ];

@@ -20,6 +20,7 @@ use super::failure::{Failure, Outcome};
 use super::live::{Live, without_status};
 use super::notes::not_admitted;
 use super::revise;
+use super::twins::{Twin, new_twins, unique_parameters};
 
 /// A configuration that was made from a file.
 pub(crate) struct Proposal<'p> {
@@ -79,6 +80,14 @@ impl Proposal<'_> {
                 notes.push(Note { severity, place, text: format!("{id}: {text}") });
             }
         }
+        let is_lenient = agents.rigour == Rigour::Lenient;
+        let twins = new_twins(before, self.cib, |agent| unique_parameters(agents.metadata(agent)));
+        notes.extend(twins.into_iter().map(|Twin { primitive, concerns_existing, text }| {
+            // Twins that arrive together in a CIB may have worked in another cluster.
+            let is_imported = is_lenient && !concerns_existing;
+            let severity = if is_imported { Severity::Warning } else { Severity::Error };
+            Note { severity, place: (self.origin)(primitive), text }
+        }));
         notes
     }
 
@@ -88,6 +97,17 @@ impl Proposal<'_> {
             Failure::new(failure.exit, format!("{}: {}", self.name, failure.message))
         })
     }
+}
+
+/// Refuses a command that makes a resource the twin of another one. `metadata` is that of the resource's agent.
+pub(crate) fn refuse_twins(
+    [before, after]: [&Document; 2],
+    metadata: Option<&Metadata>,
+    consent: Consent,
+) -> Outcome {
+    let twins = new_twins(Some(before), after, |_| unique_parameters(metadata)).into_iter();
+    let notes = twins.map(|twin| Note { severity: Severity::Error, place: None, text: twin.text });
+    revise::check(&Vec::from_iter(notes), consent)
 }
 
 /// The agent of a primitive, and the names of the parameters that it gets.
@@ -115,38 +135,64 @@ struct Finding {
     text: String,
 }
 
+/// How closely agents are checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rigour {
+    /// They are not queried.
+    Unchecked,
+    /// An agent that this machine lacks, and a parameter that it does not declare, are only errors if clearly misspelt.
+    Lenient,
+    Strict,
+}
+
 /// The agents of this machine. Each is asked once.
 pub(crate) struct Catalog {
-    /// How serious an agent is that this machine lacks, unless its name is clearly misspelt.
-    absent: Severity,
+    rigour: Rigour,
     described: BTreeMap<String, Option<Metadata>>,
+    units: Option<Vec<AgentName>>,
 }
 
 impl Catalog {
+    fn new(rigour: Rigour) -> Self {
+        Self { rigour, described: BTreeMap::new(), units: None }
+    }
+
+    pub(crate) fn unchecked() -> Self {
+        Self::new(Rigour::Unchecked)
+    }
+
     /// For commands that have always taken agents which only other machines have, and undeclared parameters.
     pub(crate) fn lenient() -> Self {
-        Self { absent: Severity::Notice, described: BTreeMap::new() }
+        Self::new(Rigour::Lenient)
     }
 
     pub(crate) fn strict() -> Self {
-        Self { absent: Severity::Error, ..Self::lenient() }
+        Self::new(Rigour::Strict)
     }
 
     pub(crate) fn metadata(&mut self, agent: &AgentName) -> Option<&Metadata> {
-        self.described
-            .entry(agent.to_string())
-            .or_insert_with(|| agents::described(agent).ok())
-            .as_ref()
+        let is_asked = self.rigour != Rigour::Unchecked;
+        let ask = || is_asked.then(|| agents::described(agent).ok()).flatten();
+        self.described.entry(agent.to_string()).or_insert_with(ask).as_ref()
     }
 
     /// `former` is the same resource with the same agent, if the cluster has it.
     fn check(&mut self, usage: &Usage, former: Option<&Usage>) -> Vec<Finding> {
         let Usage { agent, parameters } = usage;
         // No program operates the nodes' own watchdogs.
-        if former == Some(usage) || agent.kind == WATCHDOG_AGENT {
+        if self.rigour == Rigour::Unchecked || former == Some(usage) || agent.kind == WATCHDOG_AGENT
+        {
             return Vec::new();
         }
-        let absent = self.absent;
+        let is_strict = self.rigour == Rigour::Strict;
+        if is_strict && former.is_none() && agent.class == "systemd" {
+            let units =
+                self.units.get_or_insert_with(|| agents::of_class("systemd").unwrap_or_default());
+            if let Some(finding) = absent_unit(agent, units) {
+                return vec![finding];
+            }
+        }
+        let absent = if is_strict { Severity::Error } else { Severity::Notice };
         let Some(metadata) = self.metadata(agent) else {
             return Vec::from_iter(former.is_none().then(|| not_installed(agent, absent)));
         };
@@ -163,7 +209,7 @@ impl Catalog {
             let finding = error(Some(name.clone()), check.known([name.as_str()]).err()?);
             // Some agents read parameters that they do not declare.
             let declared = metadata.parameters.iter().map(|parameter| &*parameter.name);
-            let is_wrong = absent == Severity::Error || misspelt(name, declared, 1).is_some();
+            let is_wrong = is_strict || misspelt(name, declared, 1).is_some();
             Some(if is_wrong {
                 finding
             } else {
@@ -182,6 +228,22 @@ impl Catalog {
     }
 }
 
+/// Each name of a unit has metadata, so only the list of units shows a mistake. It lacks the instances of templates.
+fn absent_unit(agent: &AgentName, units: &[AgentName]) -> Option<Finding> {
+    let name = agent.kind.trim_end_matches(".service");
+    let names = || units.iter().map(|unit| unit.kind.as_str());
+    if units.is_empty() || name.contains(['@', '.']) || names().any(|known| known == name) {
+        return None;
+    }
+    let (severity, text) = match misspelt(name, names(), 1) {
+        Some(meant) => {
+            (Severity::Error, format!("unknown unit '{name}': did you mean systemd:{meant}?"))
+        }
+        None => (Severity::Warning, format!("this machine has no unit '{name}'")),
+    };
+    Some(Finding { severity, parameter: None, text })
+}
+
 fn not_installed(agent: &AgentName, absent: Severity) -> Finding {
     let installed = agents::of_class(&agent.class).unwrap_or_default();
     let (name, names) =
@@ -196,4 +258,20 @@ fn not_installed(agent: &AgentName, absent: Severity) -> Finding {
         None => (absent, format!("{name} is not installed on this machine, so it was not checked")),
     };
     Finding { severity, parameter: None, text }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_misspelt_unit_is_an_error_and_an_absent_one_a_warning() {
+        let unit = |name: &str| format!("systemd:{name}").parse::<AgentName>().unwrap();
+        let severity = |name| absent_unit(&unit(name), &[unit("redis")]).map(|it| it.severity);
+        assert_eq!(
+            ["reddis", "mail"].map(severity),
+            [Severity::Error, Severity::Warning].map(Some)
+        );
+        assert_eq!(["redis", "redis.service", "redis@2"].map(severity), [None; 3]);
+    }
 }

@@ -107,6 +107,14 @@ impl Live {
         self
     }
 
+    /// Gives new configurations a message for the history.
+    pub(crate) fn with_message(mut self, message: Option<String>) -> Self {
+        if let Backend::Cluster(connection) = &mut self.backend {
+            connection.set_message(message);
+        }
+        self
+    }
+
     pub(crate) fn reviewing(mut self, review: Review) -> Self {
         if let Backend::Cluster(connection) = &mut self.backend {
             connection.set_read_only(matches!(review, Review::DryRun { .. }));

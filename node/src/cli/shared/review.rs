@@ -3,6 +3,7 @@
 
 mod left_behind;
 mod reserve;
+mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,14 +22,16 @@ use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::sandbox;
+use lockstep_model::edit::protection::{self, PROTECTED};
 use lockstep_model::operation::{Retirement, Step, Steps};
 use lockstep_model::policy::{self, Engine};
 
+pub(crate) use self::wording::{effects, text, whole_text};
 use super::arguments::Target;
 use super::confirm::{Unattended, has_terminal};
 use super::consent::{Consent, Review};
 use super::failure::{Failure, Outcome};
-use super::live::{Live, not_current};
+use super::live::{Live, epoch, not_current};
 use super::lookup::refusal;
 use super::output;
 
@@ -268,6 +271,18 @@ fn with_conditions(
     }
 }
 
+/// Refuses the deletion of protected resources. `--force` does not lift that, because pipelines use it for other reasons.
+pub(crate) fn check_protection([before, after]: [&Document; 2]) -> Outcome {
+    let protected = protection::violations(before, after);
+    let Some(first) = protected.first() else { return Ok(()) };
+    let message = format!(
+        "this would delete what is protected: {}\nNothing was changed. To allow it, first end the protection in \
+         the file, or with `lockstep resource update {first} --option {PROTECTED}=false`.",
+        some_of(&protected)
+    );
+    Err(Failure::new(Exit::Config, message))
+}
+
 /// Fails as a change would without a quorum.
 fn require_quorum(live: &Live) -> Outcome {
     if live.is_file() {
@@ -299,12 +314,28 @@ impl Change<'_> {
         }
     }
 
+    /// Prints the result of a dry run.
+    fn show(&self, live: &Live, preview: &Preview) -> Outcome {
+        let (changes, text): (_, fn(&[String], &Preview) -> String) = match self.way {
+            Way::Whole(sentences, _) => (sentences.to_vec(), whole_text),
+            _ => (changes::between(self.before, self.after).sentences, text),
+        };
+        if live.review() == (Review::DryRun { json: true }) {
+            let version = epoch(self.before);
+            return output::json(
+                &serde_json::json!({ "changes": changes, "preview": preview, "version": version }),
+            );
+        }
+        output::print(&(text(&changes, preview) + NOTHING_CHANGED))
+    }
+
     /// A dry run ends the command here.
     fn review(self, live: &Live, consent: Consent) -> Outcome {
         let Self { before, after, .. } = self;
         if live.is_dry_run() {
             require_quorum(live)?;
         }
+        check_protection([before, after])?;
         match left_behind::danger(before, after) {
             Some(danger) if live.is_file() || live.is_dry_run() || consent.outages => {
                 output::remark(&danger);
@@ -318,15 +349,23 @@ impl Change<'_> {
         let reserve = impact.as_ref().map(Impact::all);
         let enforced = reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent);
         if live.is_dry_run() {
-            let sentences = match self.way {
-                Way::Whole(sentences, _) => sentences.to_vec(),
-                _ => changes::between(before, after).sentences,
-            };
-            show(live, &sentences, &Preview { reserve, ..predict()? })?;
-            return enforced.and(Err(Failure::new(Exit::Ok, "")));
+            let preview = Preview { reserve, ..predict()? };
+            self.show(live, &preview)?;
+            let exit = if preview.blocked_by.is_some() { Exit::Error } else { Exit::Ok };
+            return enforced.and(Err(Failure::new(exit, "")));
         }
         if let Some(warning) = enforced? {
             output::remark(&format!("warning: {warning}"));
+        }
+        // The attempt would only interrupt the services that depend on the resource.
+        if matches!(self.way, Way::Whole(_, Some(_)))
+            && !consent.errors
+            && let Ok(Preview { blocked_by: Some(id), .. }) = predict()
+        {
+            let message = format!(
+                "{id} would not stop, so nothing was applied\n`lockstep status` shows why. --force tries it anyway."
+            );
+            return Err(Failure::new(Exit::Error, message));
         }
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
         let preview = wants_preview(live, consent).then(predict).and_then(Result::ok);
@@ -363,39 +402,6 @@ fn side_effect(preview: &Preview, named: &BTreeSet<String>) -> Option<String> {
     sentences.reduce(|all, next| format!("{all}\n{next}"))
 }
 
-/// Prints the result of a dry run.
-fn show(live: &Live, changes: &[String], preview: &Preview) -> Outcome {
-    if live.review() == (Review::DryRun { json: true }) {
-        return output::json(&serde_json::json!({ "changes": changes, "preview": preview }));
-    }
-    output::print(&(text(changes, preview) + NOTHING_CHANGED))
-}
-
-pub(crate) fn text(changes: &[String], preview: &Preview) -> String {
-    let reserve = match preview.reserve.as_deref() {
-        Some([]) => "It is not reduced.".to_owned(),
-        losses => losses.unwrap_or_default().join("\n"),
-    };
-    let sections = [
-        ("Change", changes.join("\n")),
-        ("Services", effects(preview)),
-        ("Reserve", reserve),
-        ("Assumptions", preview.assumptions.join("\n")),
-    ];
-    sections.iter().map(|(title, lines)| output::section(title, lines)).collect()
-}
-
-pub(crate) fn effects(preview: &Preview) -> String {
-    let line = |Consequence { subject, what, remark, .. }: &Consequence| match remark.as_str() {
-        "" => format!("{subject}: {what}\n"),
-        remark => format!("{subject}: {what} ({remark})\n"),
-    };
-    match preview.effects.as_slice() {
-        [] => "No service would be interrupted or moved.".to_owned(),
-        effects => effects.iter().map(line).collect(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -412,6 +418,7 @@ mod tests {
             remark,
             until,
             anyway,
+            interrupts: true,
         }
     }
 

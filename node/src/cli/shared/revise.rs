@@ -2,6 +2,7 @@
 //!
 //! Only what is new counts: a problem that was there before is not repeated with every change.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
@@ -10,6 +11,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::sandbox;
 use lockstep_model::operation::Steps;
+use lockstep_model::policy::values::{new_wrong_values, wrong_values};
 use lockstep_model::policy::{self, Engine, Note};
 
 use super::consent::Consent;
@@ -99,13 +101,23 @@ pub(crate) fn caused_notes(before: &str, after: &str) -> Vec<Note> {
     let now = Live::now();
     let admitted = |text: &str| policy::admit(text.as_bytes(), now).ok();
     // The controller reports why it refuses a configuration.
-    let Some(after) = admitted(after).filter(|after| !after.notes.is_empty()) else {
+    let Some(after) = admitted(after) else { return Vec::new() };
+    if after.notes.is_empty() && wrong_values(&after.cib).is_empty() {
         return Vec::new();
-    };
-    match admitted(before) {
-        Some(before) => after.notes_beyond(&before),
-        None => after.notes,
     }
+    let Some(before) = admitted(before) else { return after.notes };
+    let wrong = new_wrong_values(&before.cib, &after.cib).into_iter().map(|wrong| Note {
+        severity: Severity::Error,
+        place: after.cib.nearest_position(wrong.element),
+        text: wrong.text,
+    });
+    distinct(wrong.chain(after.notes_beyond(&before)))
+}
+
+/// Of notes with the same text, the first one. Admission warns of values that the commands refuse.
+pub(crate) fn distinct(notes: impl IntoIterator<Item = Note>) -> Vec<Note> {
+    let mut seen = BTreeSet::new();
+    notes.into_iter().filter(|note| seen.insert(note.text.clone())).collect()
 }
 
 /// Refuses a change that causes an error.

@@ -47,6 +47,10 @@ pub(super) struct Play<'b> {
     unnoticed: BTreeMap<String, String>,
     /// The nodes whose fencing the latest plan cannot carry out.
     unfenced: BTreeSet<String>,
+    /// The nodes that plans have fenced.
+    fenced: BTreeSet<String>,
+    /// The resource whose stop an operation has waited for in vain.
+    blocked_by: Option<String>,
     /// The instances that probes have not found.
     found_stopped: BTreeSet<Instance>,
     kind: Kind,
@@ -76,6 +80,8 @@ impl<'b> Play<'b> {
             obstacle: None,
             unnoticed: BTreeMap::new(),
             unfenced: BTreeSet::new(),
+            fenced: BTreeSet::new(),
+            blocked_by: None,
             found_stopped: BTreeSet::new(),
             kind: Kind::Drill,
             assumptions: BTreeSet::new(),

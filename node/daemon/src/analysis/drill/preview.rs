@@ -60,7 +60,7 @@ pub fn preview_steps(
             play.take(last);
             return Ok(());
         }
-        play.assume(format!("{} does not stop, so the operation is given up", hold.resource));
+        play.give_up(&hold.resource, "the operation is given up");
         play.take(&Step::Release(hold.clone()));
         Ok(())
     })
@@ -80,7 +80,7 @@ pub fn preview_retirement(
         match retirement.remaining(play.cib(), now) {
             None => play.configure(|cib| retirement.finish(cib, now).is_ok()),
             Some(id) => {
-                play.assume(format!("{id} does not stop, so nothing is applied"));
+                play.give_up(id, "nothing is applied");
                 play.configure(|cib| {
                     retirement.give_up(cib, now);
                     true
@@ -225,6 +225,8 @@ impl<'p> Present<'p> {
             effects: effects.collect(),
             reserve: None,
             assumptions: self.assumptions(with).into_iter().chain(timing).collect(),
+            fenced: with.fenced.iter().cloned().collect(),
+            blocked_by: with.blocked_by.clone(),
         })
     }
 

@@ -162,9 +162,22 @@ impl Client {
         force: bool,
         cib: Vec<u8>,
     ) -> Result<ConfigAnswer, ClientError> {
+        self.put_config_with_message(expected, force, None, cib).await
+    }
+
+    /// The same, with a message for the history.
+    #[doc(hidden)]
+    pub async fn put_config_with_message(
+        &self,
+        expected: Option<&str>,
+        force: bool,
+        message: Option<&str>,
+        cib: Vec<u8>,
+    ) -> Result<ConfigAnswer, ClientError> {
+        let message = message.map(|message| format!("message={}", encoded(message)));
         let expected = expected.map(|epoch| format!("expected={epoch}"));
         let force = force.then(|| "force=true".to_owned());
-        let query: Vec<String> = [expected, force].into_iter().flatten().collect();
+        let query: Vec<String> = [expected, force, message].into_iter().flatten().collect();
         self.post(&format!("/v1/config?{}", query.join("&")), cib).await
     }
 

@@ -6,6 +6,10 @@ use utoipa::ToSchema;
 /// The header in which root names the user who has called `sudo`.
 pub(crate) const SUDO_USER: &str = "lockstep-sudo-user";
 
+/// Upper bound on the message of a change, in bytes.
+#[doc(hidden)]
+pub const MAX_MESSAGE: usize = 1000;
+
 /// `GET /v1/preview`: what a change would do to the services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Preview {
@@ -14,6 +18,14 @@ pub struct Preview {
     pub reserve: Option<Vec<String>>,
     /// What the prediction takes for granted.
     pub assumptions: Vec<String>,
+    /// The nodes that would be fenced.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fenced: Vec<String>,
+    /// A resource that has to stop first, and would not. Then the change is given up.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<String>,
 }
 
 /// What would happen to some services.
@@ -41,6 +53,10 @@ pub struct Consequence {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub anyway: bool,
+    /// Whether an instance is stopped or demoted.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupts: bool,
 }
 
 /// `GET /v1/config/history`: a change of the configuration.
@@ -64,6 +80,10 @@ pub struct ConfigVersion {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub passing: bool,
+    /// What its author has said about it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
 }
 
 /// `POST /v1/restart`

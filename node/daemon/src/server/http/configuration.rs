@@ -30,7 +30,7 @@ use super::query::Parameters;
 use super::restricted;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
-use crate::api::types::ConfigAnswer;
+use crate::api::types::{ConfigAnswer, MAX_MESSAGE};
 use crate::server::driver::{Asker, CoreHandle, SubmitError};
 
 #[derive(Deserialize, IntoParams)]
@@ -41,6 +41,8 @@ pub(super) struct Expectation {
     /// Accepts the configuration even if ignored options can do damage.
     #[serde(default)]
     force: bool,
+    /// A message for the history, of up to 1000 bytes.
+    message: Option<String>,
 }
 
 /// Replaces the configuration
@@ -84,6 +86,7 @@ async fn replaced(
     }
     let asked = core.ask(|view| (view.now().at, view.cluster().versions().level()));
     let (now, level) = asked.await.ok_or_else(stopping)?;
+    check_message(expectation.message.as_deref(), level)?;
     let mut admitted = admit(body, now).await?;
     if !expectation.force {
         refuse_new_harm(core, &admitted.harmful).await?;
@@ -106,7 +109,28 @@ async fn replaced(
     }
     let index = submit(guarded, expected, cib, level).await.map_err(not_done)?;
     let epoch = core.ask(|view| view.cluster().epoch().to_string()).await.ok_or_else(stopping)?;
+    // The change is in force, so the request has succeeded even without its message.
+    if let Some(message) = expectation.message
+        && let Err(error) = core.submit(Command::Annotate { index, message }).await
+    {
+        tracing::warn!(index, %error, "the message of a change is not recorded");
+    }
     Ok((ConfigAnswer { epoch, index, notes }, Some(Changed(index))))
+}
+
+fn check_message(message: Option<&str>, level: u16) -> Result<(), ApiError> {
+    let text = match message {
+        Some(message) if message.len() > MAX_MESSAGE => {
+            format!("the message is longer than {MAX_MESSAGE} bytes")
+        }
+        Some(_) if !Feature::KeepsMessages.is_in(level) => {
+            let needed = Feature::KeepsMessages.since();
+            format!("a message needs level {needed}, and the cluster is at level {level}")
+        }
+        _ => return Ok(()),
+    };
+    let hint = "Nothing was changed. Try again without the message.";
+    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
 
 /// The present version and log index, if a quorum confirms that the cluster already has a configuration.

@@ -43,21 +43,29 @@ pub(super) async fn versions(
     State(core): State<CoreHandle>,
     Parameters(Selection { since, name }): Parameters<Selection>,
 ) -> Response {
-    let Some(changelog) = core.ask(|view| view.cluster().changelog().clone()).await else {
+    let asked =
+        core.ask(|view| (view.cluster().changelog().clone(), view.cluster().messages().clone()));
+    let Some((changelog, messages)) = asked.await else {
         return stopping();
     };
     with_engine(move || {
         let since = since.map_or(i64::MIN, i64::from);
         let recent = changelog.operations().filter(|(change, _)| change.at >= since);
-        let wanted =
-            recent.filter_map(|(change, meaning)| described(change, &meaning, name.as_deref()));
+        let wanted = recent.filter_map(|(change, meaning)| {
+            described(change, &meaning, messages.get(&change.index), name.as_deref())
+        });
         Ok(Json(Vec::from_iter(wanted)).into_response())
     })
     .await
 }
 
 /// `None` if the change is not about that name.
-fn described(change: &Change, meaning: &Meaning, name: Option<&str>) -> Option<ConfigVersion> {
+fn described(
+    change: &Change,
+    meaning: &Meaning,
+    message: Option<&String>,
+    name: Option<&str>,
+) -> Option<ConfigVersion> {
     let mut wording = describe(&change.differences);
     let mut tell = |sentence| wording.sentences = vec![sentence];
     match meaning {
@@ -77,6 +85,7 @@ fn described(change: &Change, meaning: &Meaning, name: Option<&str>) -> Option<C
         by_agent: change.is_by_agent(),
         changes: wording.sentences,
         passing: *meaning != Meaning::Edit,
+        message: message.cloned(),
     })
 }
 

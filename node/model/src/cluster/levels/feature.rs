@@ -155,6 +155,9 @@ pub enum Feature {
     /// No service is started, promoted or migrated without a claim in the ledger.
     #[doc(hidden)]
     KeepsClaims,
+    /// A change of the configuration can have a message.
+    #[doc(hidden)]
+    KeepsMessages,
 }
 
 impl Feature {
@@ -217,6 +220,7 @@ impl Feature {
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
             Self::SparesBystanders
+            | Self::KeepsMessages
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests

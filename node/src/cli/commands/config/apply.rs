@@ -1,29 +1,28 @@
 //! `lockstep config apply`: brings the cluster in line with a manifest.
 
-mod checks;
-
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::bounded;
 use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
+use lockstep_daemon::api::types::MAX_MESSAGE;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema::{self, Version};
+use lockstep_model::cluster::command::Epoch;
 use lockstep_model::cluster::is_in_force;
-use lockstep_model::edit::create::{New, Place, add_operations};
-use lockstep_model::edit::update;
 use lockstep_model::operation::Retirement;
+use lockstep_model::policy::Admitted;
 
 use super::report::{NOTHING_TO_CHANGE, Report, confirm_deletions};
-use super::{ReplaceArgs, retire, unreadable};
-use crate::cli::manifest::{Manifest, Merged, Mistake, Source, Unnamed, merge};
+use super::{ReplaceArgs, checks, expected, retire, unreadable};
+use crate::cli::manifest::{Manifest, Merged, Source, Unnamed, merge};
 use crate::cli::shared::consent::Review;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Changed, Live, epoch};
-use crate::cli::shared::{cib_file, notes, output, review};
+use crate::cli::shared::manifest_file::{recommend_operations, refused};
+use crate::cli::shared::{cib_file, notes, output, review, revise};
 
 /// The exit code of `--check` if the cluster differs from the file. No error has it.
 const DRIFT: Exit = Exit::Critical;
@@ -31,7 +30,7 @@ const DRIFT: Exit = Exit::Critical;
 /// Apply a manifest: a short description of the cluster in TOML or JSON
 ///
 /// The changes and their preview are shown, and applied as one version. Running resources that it deletes are
-/// stopped first. Standby, maintenance, moves and what agents have written stay as they are.
+/// stopped first. What operators have disabled, moved or put into standby or maintenance stays so.
 /// `config export --format toml` writes such a file.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -43,7 +42,13 @@ pub(super) struct Args {
     /// Delete the resources, constraints and settings that the file does not have
     #[arg(long)]
     prune: bool,
-    /// Change nothing, and end with code 2 if there is something to change
+    /// Only if no operator has changed the configuration since this version (ADMIN.EPOCH, as shown by --check)
+    #[arg(long, value_name = "EPOCH")]
+    expected: Option<String>,
+    /// Record this text in `config history`, for example the commit
+    #[arg(long, value_name = "TEXT", value_parser = message)]
+    message: Option<String>,
+    /// Change nothing, and end with code 2 if the cluster differs from the file
     #[arg(long, conflicts_with_all = ["wait", "dry_run"])]
     check: bool,
     /// Do not query the agents, for example because they are not installed here
@@ -57,7 +62,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
-    let Args { file, check, json, then, .. } = arguments;
+    let Args { file, check, json, message, then, .. } = arguments;
     let source = cib_file::Source::file(file);
     let bytes = cib_file::raw_bytes(&source).map_err(|error| unreadable(file, &error))?;
     let name = source.to_string();
@@ -70,8 +75,11 @@ pub(super) fn run(arguments: &Args) -> Outcome {
 
     let review = if *check { Review::DryRun { json: *json } } else { then.changing.review(*json) };
     let live = then.changing.cluster_or_file()?.reviewing(review).insisting(then.force);
-    let agents = (!arguments.unchecked).then(Catalog::strict);
-    let mut application = Application { arguments, live: &live, name: &name, manifest, agents };
+    let live = live.with_message(message.clone());
+    let agents = if arguments.unchecked { Catalog::unchecked() } else { Catalog::strict() };
+    let expected = arguments.expected.as_deref().map(expected::parse).transpose()?;
+    let mut application =
+        Application { arguments, live: &live, name: &name, manifest, agents, expected };
     if *check {
         return application.check();
     }
@@ -80,16 +88,33 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     if let Some(retirement) = retirement {
         index = retire::carry_out(&live, &retirement, then.wait(*json || !then.waiting.wait))?;
     }
+    if index.is_some_and(|index| message.is_some() && lacks_message(&live, index)) {
+        output::remark("warning: the change is in force, but the history has not got its message");
+    }
     report.finish(&live, index, then, *json)
 }
 
-/// A manifest that was merged into a CIB, and checked.
+fn message(text: &str) -> Result<String, String> {
+    if text.len() > MAX_MESSAGE {
+        return Err(format!("it is longer than {MAX_MESSAGE} bytes: give only the subject"));
+    }
+    Ok(text.to_owned())
+}
+
+/// A file has no history, and a controller of an earlier version ignores the message.
+fn lacks_message(live: &Live, index: u64) -> bool {
+    live.is_file()
+        || live.ask(|client| client.config_history(0, None)).is_ok_and(|versions| {
+            !versions.iter().any(|version| version.index == index && version.message.is_some())
+        })
+}
+
+/// The change that a manifest leads to, after its checks.
 struct Prepared {
     new: Document,
     /// The CIB that the cluster would make of it.
     after: Document,
     retirement: Option<Retirement>,
-    report: Report,
 }
 
 struct Application<'a> {
@@ -97,8 +122,8 @@ struct Application<'a> {
     live: &'a Live,
     name: &'a str,
     manifest: Manifest,
-    /// `None` if agents are not queried.
-    agents: Option<Catalog>,
+    agents: Catalog,
+    expected: Option<Epoch>,
 }
 
 impl Application<'_> {
@@ -107,22 +132,25 @@ impl Application<'_> {
             self.live.catch_up()?;
         }
         let cib = self.live.cib()?;
-        let report = self.prepare(&cib)?.map(|prepared| prepared.report);
-        match &report {
-            Some(report) if self.arguments.json => report.print_json(true, &epoch(&cib))?,
-            None if self.arguments.json => Report::default().print_json(false, &epoch(&cib))?,
-            Some(report) => report.print()?,
-            None => output::print(NOTHING_TO_CHANGE)?,
+        let (report, prepared) = self.prepare(&cib)?;
+        let version = epoch(&cib);
+        if self.arguments.json {
+            report.print_json(prepared.is_some(), &version)?;
+        } else if prepared.is_some() {
+            report.print()?;
+            output::print(&format!("To apply just this, add --expected {version}\n"))?;
+        } else {
+            output::print(NOTHING_TO_CHANGE)?;
         }
-        report.map_or(Ok(()), |_| Err(Failure::new(DRIFT, "")))
+        let agrees = prepared.is_none() && report.interventions.is_empty();
+        if agrees { Ok(()) } else { Err(Failure::new(DRIFT, "")) }
     }
 
     /// Makes the change, unless resources have to stop first.
     fn edit(&mut self, cib: &mut Document) -> Result<(Report, Option<Retirement>), Failure> {
         let Self { live, arguments: Args { json, then, .. }, .. } = *self;
-        let Some(Prepared { new, after, retirement, report }) = self.prepare(cib)? else {
-            return Ok((Report::default(), None));
-        };
+        let (report, prepared) = self.prepare(cib)?;
+        let Some(Prepared { new, after, retirement }) = prepared else { return Ok((report, None)) };
         if !json && !live.is_dry_run() {
             report.print()?;
         }
@@ -134,8 +162,8 @@ impl Application<'_> {
         Ok((report, retirement))
     }
 
-    /// The checked CIB that the manifest leads to; `None` if the cluster already has it.
-    fn prepare(&mut self, present: &Document) -> Result<Option<Prepared>, Failure> {
+    /// How the cluster differs from the manifest, and the change unless there is nothing to change.
+    fn prepare(&mut self, present: &Document) -> Result<(Report, Option<Prepared>), Failure> {
         let mut before = present.clone();
         // If the present CIB is not valid, the result may still be. That is checked below.
         let own_schema = schema::upgrade(&mut before).ok().and_then(|upgrade| upgrade.from);
@@ -143,52 +171,43 @@ impl Application<'_> {
         let mut merged = merge(&before, &self.manifest, unnamed)
             .map_err(|mistake| refused(self.name, Exit::Config, &mistake))?;
         remark(self.name, &merged);
-        self.recommend_operations(&mut merged);
+        recommend_operations(&mut merged, &mut self.agents);
+        // A job that is repeated after its success finds a newer version, and has nothing to do.
         if is_in_force(&before, &merged.cib) {
-            return Ok(None);
+            return Ok((Report { interventions: merged.interventions, ..Report::default() }, None));
         }
-        let Merged { mut cib, named, secrets, .. } = merged;
-        let origin = |e| {
-            std::iter::successors(Some(e), |e| cib.parent(*e)).find_map(|e| named.get(&e).copied())
-        };
-        let proposal = Proposal { name: self.name, cib: &cib, origin: &origin };
-        let consent = self.arguments.then.consent();
+        expected::check_unchanged(self.live, present, self.expected)?;
+        review::check_protection([&before, &merged.cib])?;
+        let admitted = self.admit(&before, &merged)?;
 
-        let mut caused = checks::new_mistakes(self.live, &before, &proposal);
-        caused.extend(
-            self.agents.iter_mut().flat_map(|agents| proposal.agent_notes(Some(&before), agents)),
-        );
-        // These errors name the likely word, so they come before those of the schema.
-        proposal.check(&caused, consent)?;
-        let admitted = proposal.admit()?;
-        caused.extend(Proposal::new_notes(&admitted, &before));
-        proposal.check(&caused, consent)?;
-        notes::remark_in(self.name, &Vec::from_iter(caused.into_iter().map(Into::into)));
-
+        let Merged { mut cib, secrets, interventions, .. } = merged;
         let after = review::configured(self.live, &before, &admitted.cib)?;
         let changes = in_words([&before, &cib], &secrets);
         own_schema.into_iter().for_each(|own| name_oldest_schema(&mut cib, own));
         let retirement = retire::needed(self.live, [present, &cib])?;
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
         let preview = review::predict_whole(self.live, [present, &after], retirement.as_ref()).ok();
-        Ok(Some(Prepared { new: cib, after, retirement, report: Report { changes, preview } }))
+        Ok((
+            Report { changes, preview, interventions },
+            Some(Prepared { new: cib, after, retirement }),
+        ))
     }
 
-    /// Gives new resources without `op` the operations of `resource create`.
-    fn recommend_operations(&mut self, merged: &mut Merged) {
-        let (cib, none) = (&mut merged.cib, &BTreeMap::new());
-        for &primitive in &merged.without_operations {
-            let Some(agent) = &update::agent(cib, primitive) else { continue };
-            let id = &cib.id(primitive).unwrap_or_default().to_owned();
-            let metadata = self.agents.as_mut().and_then(|agents| agents.metadata(agent));
-            let is_promotable = lockstep_model::edit::is_promotable(cib, primitive);
-            let place = if is_promotable { Place::Promotable } else { Place::Alone };
-            add_operations(
-                cib,
-                primitive,
-                &New { id, agent, metadata, parameters: none, options: none, place },
-            );
-        }
+    /// Refuses the errors that the manifest causes, and prints its warnings.
+    fn admit(&mut self, before: &Document, merged: &Merged) -> Result<Admitted, Failure> {
+        let proposal =
+            Proposal { name: self.name, cib: &merged.cib, origin: &|e| merged.origin(e) };
+        let consent = self.arguments.then.consent();
+        let mut caused = checks::new_mistakes(Some(self.live), before, merged, &mut self.agents);
+        caused.extend(proposal.agent_notes(Some(before), &mut self.agents));
+        // These errors name the likely word, so they come before those of the schema.
+        proposal.check(&caused, consent)?;
+        let admitted = proposal.admit()?;
+        let caused =
+            revise::distinct(caused.into_iter().chain(Proposal::new_notes(&admitted, before)));
+        proposal.check(&caused, consent)?;
+        notes::remark_in(self.name, &Vec::from_iter(caused.into_iter().map(Into::into)));
+        Ok(admitted)
     }
 }
 
@@ -236,7 +255,10 @@ fn fetch(source: &Source, folder: &Path) -> Result<Option<String>, String> {
     }
 }
 
-fn remark(name: &str, Merged { kept, left_alone, unset, .. }: &Merged) {
+fn remark(name: &str, Merged { kept, left_alone, interventions, unset, .. }: &Merged) {
+    for intervention in interventions {
+        output::remark(&format!("differs from {name}, and stays: {intervention}"));
+    }
     let remarks = [
         (kept, format!("kept, although not in {name} (--prune deletes that)")),
         (left_alone, format!("left as the cluster has it, although {name} differs")),
@@ -245,8 +267,4 @@ fn remark(name: &str, Merged { kept, left_alone, unset, .. }: &Merged) {
     for (subjects, text) in remarks.iter().filter(|(subjects, _)| !subjects.is_empty()) {
         output::remark(&format!("{text}: {}", some_of(subjects)));
     }
-}
-
-fn refused(name: &str, exit: Exit, mistake: &Mistake) -> Failure {
-    Failure::new(exit, format!("{name}: {mistake}"))
 }

@@ -2,19 +2,19 @@
 
 use std::path::PathBuf;
 
-use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::drill::with_configuration;
 use lockstep_daemon::server::http::MAX_CIB;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_model::cluster::command::{Epoch, VERSION};
-use lockstep_model::cluster::{Refusal, is_in_force, status};
+use lockstep_model::cluster::command::VERSION;
+use lockstep_model::cluster::{is_in_force, status};
 use lockstep_model::edit::keep::{dropped, keep};
 use lockstep_model::edit::runtime::{keep_agents_state, keep_node_modes};
 use lockstep_model::edit::{is_true, option};
 use lockstep_model::policy::NotAdmitted;
 
+use super::expected::{self, check_version};
 use super::report::{Report, confirm_deletions};
 use super::{ReplaceArgs, read, retire};
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -45,7 +45,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { file, expected, exactly, json, then } = arguments;
     let live = then.cluster()?.reviewing(then.changing.review(*json));
     let (name, bytes) = (file.display().to_string(), read(file)?);
-    let expected = expected.as_deref().map(parse_expected).transpose()?;
+    let expected = expected.as_deref().map(expected::parse).transpose()?;
     let given = parse(&name, &bytes)?;
     let mut refusal = None;
     let changed = live.change(|cib| {
@@ -66,7 +66,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
                 retire::warn(&live, [cib, &after]);
                 review::configuration(&live, cib, without_status(&new).as_bytes(), then.consent())?;
                 confirm_deletions(&live, [cib, &after], then.force)?;
-                Report { changes: changes::between(cib, &after).sentences, preview: None }
+                Report { changes: changes::between(cib, &after).sentences, ..Report::default() }
             }
             Err(refused) if live.is_dry_run() => return Err(refused),
             // The controller decides, because it completes the partial CIB of a user whom ACLs restrict.
@@ -166,18 +166,4 @@ fn parse(name: &str, bytes: &[u8]) -> Result<Document, Failure> {
         let (place, text) = (Some(error.position), error.message());
         not_admitted(name, &NotAdmitted { malformed: true, place, text, hint: Some(hint) })
     })
-}
-
-fn parse_expected(text: &str) -> Result<Epoch, Failure> {
-    let wrong =
-        || Failure::new(Exit::Usage, format!("--expected {text}: not ADMIN.EPOCH, as in 0.12"));
-    Epoch::parse(text).ok_or_else(wrong)
-}
-
-fn check_version(live: &Live, cib: &Document, expected: Option<Epoch>) -> Outcome {
-    let present = status::epoch(cib);
-    let Some(expected) = expected.filter(|expected| *expected != present) else { return Ok(()) };
-    // Without a quorum, the present version is not known.
-    live.catch_up()?;
-    Err(Failure::new(Exit::Exists, Refusal::OtherEpoch { expected, present }))
 }

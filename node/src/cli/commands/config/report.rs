@@ -21,24 +21,27 @@ pub(super) const NOTHING_TO_CHANGE: &str = "nothing to change\n";
 pub(super) struct Report {
     pub(super) changes: Vec<String>,
     pub(super) preview: Option<Preview>,
+    /// The interventions in which the cluster differs from the file, and which stay.
+    pub(super) interventions: Vec<String>,
 }
 
 impl Report {
     pub(super) fn print(&self) -> Outcome {
         output::print(&match &self.preview {
-            Some(preview) => review::text(&self.changes, preview),
+            Some(preview) => review::whole_text(&self.changes, preview),
             None => output::section("Change", &self.changes.join("\n")),
         })
     }
 
     /// `changed` says whether the file differs from what was in force.
     pub(super) fn print_json(&self, changed: bool, version: &str) -> Outcome {
-        let Self { changes, preview } = self;
+        let Self { changes, preview, interventions } = self;
         output::json(&serde_json::json!({
             "changed": changed,
             "version": version,
             "changes": changes,
             "preview": preview,
+            "interventions": interventions,
         }))
     }
 

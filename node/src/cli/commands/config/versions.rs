@@ -46,11 +46,12 @@ pub(super) fn history(HistoryArgs { name, since, json, target }: &HistoryArgs) -
         output::remark("no such change is recorded");
     }
     let row = |one: &ConfigVersion| {
+        let message = one.message.iter().map(|text| format!("\"{}\": ", text.replace('\n', " ")));
         vec![
             one.version.clone(),
             clock::date_and_time(one.at),
             author(one).to_owned(),
-            one.changes.join("; "),
+            String::from_iter(message) + &one.changes.join("; "),
         ]
     };
     let (look, rows) = (Look::of_stdout(), Vec::from_iter(versions.iter().map(row)));
@@ -82,7 +83,7 @@ pub(super) fn revert(version: Option<&str>, then: &ReplaceArgs) -> Outcome {
     let (cibs, retirement) = ([&before, &after], retire::needed(&live, [&before, &wanted])?);
     let consent = Consent { outages: true, ..then.consent() };
     review::whole(&live, cibs, &changes, retirement.as_ref(), consent)?;
-    output::print(&review::text(
+    output::print(&review::whole_text(
         &changes,
         &review::predict_whole(&live, cibs, retirement.as_ref())?,
     ))?;

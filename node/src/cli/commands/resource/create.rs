@@ -9,6 +9,7 @@ use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::create::{CannotCreate, New, Place, create, exists_as};
 use lockstep_model::edit::operation::{self, OperationSetting};
+use lockstep_model::edit::protection::PROTECTED;
 use lockstep_model::edit::utilization::{self, Amount};
 use lockstep_model::edit::{self, constrain};
 use lockstep_model::orders::WATCHDOG_AGENT;
@@ -21,6 +22,7 @@ use crate::cli::shared::agents;
 use crate::cli::shared::arguments::pairs;
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::gate::refuse_twins;
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
@@ -68,7 +70,7 @@ pub(crate) struct CreateArgs {
 /// Checks that the cluster reads these options of a resource. Others are accepted: programs keep
 /// their own there. Only a name that is probably misspelt is refused.
 pub(crate) fn check_options(options: &BTreeMap<String, String>, force: bool) -> Outcome {
-    let known = || support::names(Kind::ResourceOption);
+    let known = || support::names(Kind::ResourceOption).chain([PROTECTED]);
     for name in options.keys().filter(|name| !force && known().all(|known| known != *name)) {
         if let Some(known) = nearest(name, known()) {
             let message = format!(
@@ -115,7 +117,9 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let mut lacks_fencing = false;
     let changed = revise(&live, arguments.force.into(), |cib| {
         if !exists_as(cib, id, make) {
+            let before = cib.clone();
             make(cib)?;
+            refuse_twins([&before, cib], metadata, arguments.force.into())?;
         }
         outermost = if group.is_some() { id.clone() } else { constrain::outermost(cib, id) };
         lacks_fencing = policy::lacks_fencing(cib, Live::now());

@@ -10,6 +10,7 @@ use crate::cli::shared::agents;
 use crate::cli::shared::arguments::pairs;
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::gate::refuse_twins;
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
@@ -83,7 +84,9 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         metadata: metadata.as_ref(),
     };
     let changed = revise(&live, (*force).into(), |cib| {
+        let before = cib.clone();
         update(cib, &change)?;
+        refuse_twins([&before, cib], change.metadata, (*force).into())?;
         set_needs(cib, id, &arguments.needs)
     })?;
     let done = if changed.index.is_some() { "is changed" } else { "has these settings" };

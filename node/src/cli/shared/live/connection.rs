@@ -24,15 +24,27 @@ pub(crate) struct Connection {
     interrupted: RefCell<Option<Interrupted>>,
     /// Whether to accept configurations in spite of harmful gaps.
     force: bool,
+    /// What the history says about new configurations.
+    message: Option<String>,
 }
 
 impl Connection {
     pub(super) fn new(client: Client) -> Result<Self, Failure> {
-        Ok(Self { runtime: runtime(1)?, client, interrupted: RefCell::default(), force: false })
+        Ok(Self {
+            runtime: runtime(1)?,
+            client,
+            interrupted: RefCell::default(),
+            force: false,
+            message: None,
+        })
     }
 
     pub(super) fn insist(&mut self, force: bool) {
         self.force = force;
+    }
+
+    pub(super) fn set_message(&mut self, message: Option<String>) {
+        self.message = message;
     }
 
     pub(super) fn set_read_only(&mut self, is_read_only: bool) {
@@ -118,7 +130,8 @@ impl Connection {
                 problem: Problem { problem, hint: None },
             });
         }
-        self.send(|client| client.put_config(expected, self.force, cib))
+        let message = self.message.as_deref();
+        self.send(|client| client.put_config_with_message(expected, self.force, message, cib))
     }
 }
 

@@ -20,6 +20,8 @@ pub(in crate::analysis::drill) struct Aftermath {
     /// The instances that probes have not found.
     pub(in crate::analysis::drill) found_stopped: BTreeSet<Instance>,
     pub(in crate::analysis::drill) assumptions: BTreeSet<String>,
+    pub(in crate::analysis::drill) fenced: BTreeSet<String>,
+    pub(in crate::analysis::drill) blocked_by: Option<String>,
     /// The actions of each service.
     steps: BTreeMap<String, Vec<DrillStep>>,
 }
@@ -82,6 +84,12 @@ impl<'b> Play<'b> {
         self.assumptions.insert(text);
     }
 
+    /// Notes that a resource does not stop, and what follows from that.
+    pub(in crate::analysis::drill) fn give_up(&mut self, resource: &str, consequence: &str) {
+        self.assume(format!("{resource} does not stop, so {consequence}"));
+        self.blocked_by = Some(resource.to_owned());
+    }
+
     pub(in crate::analysis::drill) fn lose(&mut self, node: &str) {
         self.strike(&Fault::MachineDies { node: node.to_owned() });
         self.check_quorum();
@@ -122,6 +130,8 @@ impl<'b> Play<'b> {
             services: self.services.clone(),
             found_stopped: std::mem::take(&mut self.found_stopped),
             assumptions: std::mem::take(&mut self.assumptions),
+            fenced: std::mem::take(&mut self.fenced),
+            blocked_by: self.blocked_by.take(),
             steps,
             blockade: self.into_blockade()?,
         })

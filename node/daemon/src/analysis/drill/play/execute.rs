@@ -200,6 +200,9 @@ impl Play<'_> {
             self.update_score(action.to_task(), &instance(&action));
         }
         self.sandbox.end(synapse, failure.map_or(success, AgentFailure::outcome));
+        if is_switching_off(&action) {
+            self.fenced.insert(node(&action).to_owned());
+        }
         match action.to_task() {
             _ if failure.is_some() => {}
             Task::Start | Task::MigrateFrom => {

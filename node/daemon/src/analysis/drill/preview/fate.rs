@@ -65,6 +65,14 @@ impl Fate {
         *self == Self { keeps_role, awaits, ..Self::default() }
     }
 
+    fn interrupts(&self) -> bool {
+        let is_stopped = !self.left.is_empty() && !self.migrates;
+        is_stopped
+            || [&self.restarted, &self.demoted, &self.promoted_again]
+                .iter()
+                .any(|it| !it.is_empty())
+    }
+
     /// `anyway` says that the services have this fate without the change, too.
     pub(super) fn into_consequence(
         self,
@@ -99,6 +107,7 @@ impl Fate {
             what: self.words(ending),
             remark: Vec::from_iter(remarks.into_iter().flatten()).join("; "),
             stays_down: !self.keeps_role,
+            interrupts: self.interrupts(),
             services,
             outage,
             until,

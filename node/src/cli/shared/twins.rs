@@ -1,0 +1,199 @@
+//! Finds twins: two resources that would own the same thing, such as one address or one database.
+//!
+//! The cluster takes twins for two services. The stop of one makes the other fail, and they may run on two nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_base::text::listed;
+use lockstep_daemon::host::agent::Metadata;
+use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::edit::{self, update};
+use lockstep_model::orders::AgentName;
+
+/// OCF agents that own nothing, or name their thing after the resource unless a parameter of [`NAMING`] is set.
+const NAMED_BY_RESOURCE: [&str; 10] = [
+    "Delay",
+    "Dummy",
+    "MailTo",
+    "Stateful",
+    "anything",
+    "attribute",
+    "docker",
+    "podman",
+    "remote",
+    "rkt",
+];
+const NAMING: [&str; 3] = ["name", "pidfile", "state"];
+
+type Parameters<'c> = BTreeSet<(&'c str, &'c str)>;
+
+/// A resource that a change makes the twin of another one.
+pub(crate) struct Twin {
+    pub(crate) primitive: ElementId,
+    /// Whether one of the two existed before the change.
+    pub(crate) concerns_existing: bool,
+    pub(crate) text: String,
+}
+
+/// A primitive, with all that its agent gets.
+struct Owner<'c> {
+    id: &'c str,
+    element: ElementId,
+    agent: AgentName,
+    parameters: Parameters<'c>,
+}
+
+/// The names of the parameters that an agent calls unique.
+pub(crate) fn unique_parameters(metadata: Option<&Metadata>) -> Vec<String> {
+    let all = metadata.into_iter().flat_map(|metadata| &metadata.parameters);
+    all.filter(|parameter| parameter.unique).map(|parameter| parameter.name.clone()).collect()
+}
+
+/// The twins that `before` does not have. `unique` is only asked about agents whose resources have changed.
+pub(crate) fn new_twins(
+    before: Option<&Document>,
+    after: &Document,
+    mut unique: impl FnMut(&AgentName) -> Vec<String>,
+) -> Vec<Twin> {
+    let former = BTreeMap::from_iter(before.into_iter().flat_map(owners).map(|one| (one.id, one)));
+    let former = |one: &Owner<'_>| former.get(one.id).filter(|former| former.agent == one.agent);
+    let mut by_agent: BTreeMap<String, Vec<Owner<'_>>> = BTreeMap::new();
+    for owner in owners(after) {
+        by_agent.entry(owner.agent.to_string()).or_default().push(owner);
+    }
+    let is_changed = |one: &Owner<'_>| former(one).is_none_or(|it| it.parameters != one.parameters);
+    let mut twins = Vec::new();
+    for peers in by_agent.values().filter(|all| all.len() > 1 && all.iter().any(is_changed)) {
+        let unique = unique(&peers[0].agent);
+        let mut by_thing: BTreeMap<Parameters<'_>, Vec<&Owner<'_>>> = BTreeMap::new();
+        for (thing, owner) in peers.iter().filter_map(|one| Some((one.thing(&unique)?, one))) {
+            by_thing.entry(thing).or_default().push(owner);
+        }
+        for (thing, owners) in &by_thing {
+            let had_it = |one: &Owner<'_>| {
+                former(one).is_some_and(|it| it.thing(&unique).as_ref() == Some(thing))
+            };
+            let first = owners.iter().find(|one| had_it(one)).unwrap_or(&owners[0]);
+            for twin in owners.iter().filter(|one| one.id != first.id && !had_it(one)) {
+                twins.push(Twin {
+                    primitive: twin.element,
+                    concerns_existing: former(first).or_else(|| former(twin)).is_some(),
+                    text: words(twin, first.id, thing, had_it(first) && former(twin).is_none()),
+                });
+            }
+        }
+    }
+    twins
+}
+
+/// Names no values, because they may be secrets.
+fn words(twin: &Owner<'_>, other: &str, thing: &Parameters<'_>, may_be_renamed: bool) -> String {
+    let Owner { id, agent, .. } = twin;
+    let names = Vec::from_iter(thing.iter().map(|(name, _)| (*name).to_owned()));
+    let same =
+        if names.is_empty() { String::new() } else { format!(" with the same {}", listed(&names)) };
+    let hint = if may_be_renamed {
+        format!("If {id} is its new name, delete {other} first, or use `config apply --prune`.")
+    } else {
+        "Give each its own parameters, or delete one of them.".to_owned()
+    };
+    format!("{id} would own the same thing as {other}: both are {agent}{same}. {hint}")
+}
+
+/// Fence devices own nothing, and a primitive in a bundle has a container to itself.
+fn owners(cib: &Document) -> impl Iterator<Item = Owner<'_>> {
+    let all = edit::section(cib, "resources").into_iter().flat_map(|e| cib.descendants(e));
+    all.filter(|e| cib.name(*e) == "primitive").filter_map(|element| {
+        let mut agent = update::agent(cib, element).filter(|agent| agent.class != "stonith")?;
+        let around = edit::with_parents(cib, element);
+        if around.clone().any(|e| cib.name(e) == "bundle") {
+            return None;
+        }
+        let mut parameters = Parameters::new();
+        if ["service", "systemd"].contains(&agent.class.as_str()) {
+            agent.class = "systemd".to_owned();
+            agent.kind = agent.kind.trim_end_matches(".service").to_owned();
+        } else {
+            for holder in around.chain(update::template(cib, element)) {
+                parameters.extend(Pairs::parameters(holder).values(cib));
+                let sets = cib.children_named(holder, "instance_attributes");
+                let shared = sets.flat_map(|set| cib.subtree(set));
+                parameters.extend(shared.filter_map(|e| Some(("id-ref", cib.attr(e, "id-ref")?))));
+            }
+        }
+        Some(Owner { id: cib.id(element)?, element, agent, parameters })
+    })
+}
+
+impl<'c> Owner<'c> {
+    /// The parameters that say what it owns. `None` if its name may say that.
+    ///
+    /// The unique parameters only count together: many agents call each part of a compound key unique.
+    fn thing(&self, unique: &[String]) -> Option<Parameters<'c>> {
+        let is_ocf = self.agent.class == "ocf";
+        let is_named = is_ocf && NAMED_BY_RESOURCE.contains(&self.agent.kind.as_str());
+        let is_key =
+            |name: &str| unique.iter().any(|it| it == name) || is_named && NAMING.contains(&name);
+        let mut key = self.parameters.clone();
+        key.retain(|(name, value)| is_key(name) && !value.is_empty());
+        if !key.is_empty() {
+            return Some(key);
+        }
+        let is_unknown = is_ocf && self.parameters.is_empty() && unique.is_empty();
+        (!is_named && !is_unknown).then(|| self.parameters.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::manifest::{Manifest, Unnamed, merge};
+
+    /// Each resource is its agent, followed by its parameters.
+    fn cib(resources: &[(&str, &str)]) -> Document {
+        let lines = ["a", "b", "c"].iter().zip(resources).map(|(id, (agent, parameters))| {
+            format!("resources.{id} = {{ agent = '{agent}', parameters = {{ {parameters} }} }}\n")
+        });
+        let manifest = Manifest::read(String::from_iter(lines).as_bytes()).unwrap();
+        merge(&manifest.empty_cluster(), &manifest, Unnamed::Keep).unwrap().cib
+    }
+
+    fn twins(before: &[(&str, &str)], after: &[(&str, &str)]) -> usize {
+        let unique = |agent: &AgentName| match agent.kind.as_str() {
+            "IP" => vec!["ip".to_owned()],
+            "Lun" => vec!["target".to_owned(), "number".to_owned()],
+            _ => Vec::new(),
+        };
+        new_twins(Some(&cib(before)), &cib(after), unique).len()
+    }
+
+    #[test]
+    fn twins_have_equal_parameters_or_equal_unique_ones() {
+        for (agent, one, other, count) in [
+            ("ocf:x:IP", "ip = 1, nic = 1", "ip = 1, nic = 2", 1),
+            ("ocf:x:IP", "ip = 1", "ip = 2", 0),
+            ("ocf:x:IP", "", "", 1),
+            ("ocf:x:Lun", "target = 1, number = 1", "target = 1, number = 2", 0),
+            ("ocf:x:Mount", "device = 1", "device = 1", 1),
+            ("ocf:x:Own", "", "", 0),
+            ("ocf:x:Dummy", "op_sleep = 1", "op_sleep = 1", 0),
+            ("ocf:x:Dummy", "state = 1", "state = 1", 1),
+            ("systemd:nginx", "", "", 1),
+            ("fence_ipmilan", "ip = 1", "ip = 1", 0),
+        ] {
+            let both = [(agent, one), (agent, other)];
+            assert_eq!(twins(&both[..1], &both), count, "{both:?}");
+        }
+        let spellings = [("systemd:nginx", ""), ("service:nginx.service", "")];
+        assert_eq!(twins(&spellings[..1], &spellings), 1);
+    }
+
+    #[test]
+    fn twins_that_the_cluster_has_prevent_no_other_change() {
+        let ip = |parameters| ("ocf:x:IP", parameters);
+        let before = [ip("ip = 1"), ip("ip = 1"), ip("ip = 2")];
+        assert_eq!(twins(&before, &[ip("ip = 1"), ip("ip = 1, nic = 1"), ip("ip = 3")]), 0);
+        assert_eq!(twins(&before, &[ip("ip = 2"), ip("ip = 1"), ip("ip = 2")]), 1);
+    }
+}
