@@ -193,6 +193,7 @@ pub struct Cluster {
     /// From level 7 on: where each service may run.
     ledger: Ledger,
     log_age: LogAge,
+    messages: changelog::Messages,
     derived: Derived,
     policy: Arc<dyn Policy>,
 }
@@ -258,6 +259,7 @@ impl Cluster {
             ticket_holders: Holders::new(),
             ledger: Ledger::default(),
             log_age: LogAge::default(),
+            messages: changelog::Messages::new(),
             additions: Additions::default(),
             derived: Derived::new(name),
             policy,
@@ -506,6 +508,10 @@ impl Cluster {
             Command::RemoveNode { node } => self.remove_node(node, news),
             Command::AdmitNode { node, key } => {
                 self.admit_node(node, key);
+                Ok(())
+            }
+            Command::Annotate { index, message } => {
+                self.annotate(index, message);
                 Ok(())
             }
             Command::Sign { index, user, node } => {

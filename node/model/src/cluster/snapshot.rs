@@ -21,6 +21,7 @@ use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
+use super::changelog::Messages;
 use super::fencing::records::Fencings;
 use super::fencing::senders::Senders;
 use super::ledger::Ledger;
@@ -75,10 +76,10 @@ struct Snapshot {
 /// Layout 9. Layouts 8, 7, 5 and 4, which are still written for older members, each lack one more part at the end.
 type Newest = (Snapshot, Earlier, Additions, OfLevel6, OfLevel7);
 
-type OfLevel7 = (Ledger, LogAge);
-
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
+
+type OfLevel7 = (Ledger, LogAge, Messages);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -269,6 +270,7 @@ impl Cluster {
             ticket_holders,
             ledger,
             log_age,
+            messages,
             derived: _,
             policy: _,
         } = self;
@@ -310,7 +312,7 @@ impl Cluster {
             latest_services.clone(),
             ticket_holders.clone(),
         );
-        let of_level_7 = (ledger.clone(), log_age.clone());
+        let of_level_7 = (ledger.clone(), log_age.clone(), messages.clone());
         let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6, of_level_7);
         Frozen { layout: versions.layout(), parts }
     }
@@ -321,7 +323,7 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6, (ledger, log_age)) = decode(bytes)?;
+        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages)) = decode(bytes)?;
         let (
             lives,
             [carried, carried_before],
@@ -361,6 +363,7 @@ impl Cluster {
             ticket_holders,
             ledger,
             log_age,
+            messages,
             earlier,
             additions,
             derived: Derived::new(name),

@@ -162,6 +162,9 @@ pub enum Feature {
     /// colocation holds no recovery back.
     #[doc(hidden)]
     DependsByNode,
+    /// A change of the configuration can have a message.
+    #[doc(hidden)]
+    KeepsMessages,
 }
 
 impl Feature {
@@ -224,6 +227,7 @@ impl Feature {
             | Self::PlacesToFit
             | Self::PresetsThreshold => 6,
             Self::SparesBystanders
+            | Self::KeepsMessages
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests
