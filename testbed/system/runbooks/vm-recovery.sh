@@ -26,8 +26,6 @@ suffer() {
 }
 
 type_guide
-# Containers report the load of the whole machine. An overloaded host gets one action at a time, which the migration takes.
-lockstep option set load-threshold=100000%
 arrange dns1 n1 app n1 dns2 n2 db n3
 booted
 

@@ -323,7 +323,8 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages)) = decode(bytes)?;
+        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages)) =
+            decode(bytes)?;
         let (
             lives,
             [carried, carried_before],

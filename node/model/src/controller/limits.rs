@@ -61,9 +61,23 @@ pub(super) struct Bounds {
     threshold: u64,
 }
 
-/// Number of resource actions under way on each node.
+/// The resource actions under way on each node.
 #[derive(Debug)]
-pub(super) struct Jobs(BTreeMap<String, usize>);
+pub(super) struct Jobs(BTreeMap<String, Count>);
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Count {
+    all: usize,
+    migrations: usize,
+}
+
+impl Count {
+    /// Whether a node that takes `most` actions, and `room` at its present load, takes one that is no migration. The
+    /// load always leaves one place beside the migrations: they may take many minutes, and a recovery would wait.
+    fn admits_other(self, room: usize, most: usize) -> bool {
+        self.all < room || self.all == self.migrations && self.all < most
+    }
+}
 
 /// Degrees of overload of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -128,15 +142,15 @@ impl<'a> Limits<'a> {
             match self.action(*key) {
                 Some(action) => jobs.add(action),
                 // It belongs to an earlier plan.
-                None => *jobs.0.entry(order.node.clone()).or_default() += 1,
+                None => jobs.0.entry(order.node.clone()).or_default().all += 1,
             }
         }
         jobs
     }
 
-    /// Whether a node can take another action of a resource while these are under way.
+    /// Whether a node can take any further action of a resource while these are under way.
     pub(super) fn has_room(&self, node: &str, jobs: &Jobs) -> bool {
-        jobs.0.get(node).is_none_or(|count| *count < self.room(node))
+        jobs.0.get(node).is_none_or(|count| count.admits_other(self.room(node), self.most(node)))
     }
 
     /// Whether `batch-limit` admits an action while these are under way.
@@ -158,8 +172,12 @@ impl<'a> Limits<'a> {
         if !self.batch_admits(action, open_orders) {
             return Some(Wait::BatchLimit);
         }
-        let count = |node: &str| jobs.0.get(node).copied().unwrap_or(0);
-        if let Some(node) = nodes(action).find(|node| count(node) >= self.room(node)) {
+        let count = |node: &str| jobs.0.get(node).map_or(0, |count| count.all);
+        let is_full = |node: &&str| match migration(action) {
+            Some(_) => count(node) >= self.room(node),
+            None => !self.has_room(node, jobs),
+        };
+        if let Some(node) = nodes(action).find(is_full) {
             let has_reached = count(node) >= self.most(node).max(1);
             let node = node.to_owned();
             return Some(if has_reached { Wait::NodeLimit { node } } else { Wait::Load { node } });
@@ -192,7 +210,9 @@ impl Jobs {
     /// Adds an action under way.
     pub(super) fn add(&mut self, action: &GraphAction) {
         for node in nodes(action) {
-            *self.0.entry(node.to_owned()).or_default() += 1;
+            let count = self.0.entry(node.to_owned()).or_default();
+            count.all += 1;
+            count.migrations += usize::from(migration(action).is_some());
         }
     }
 
@@ -200,7 +220,9 @@ impl Jobs {
     pub(super) fn remove(&mut self, action: &GraphAction) {
         for node in nodes(action) {
             if let Some(count) = self.0.get_mut(node) {
-                *count = count.saturating_sub(1);
+                count.all = count.all.saturating_sub(1);
+                count.migrations =
+                    count.migrations.saturating_sub(migration(action).is_some().into());
             }
         }
     }
@@ -265,6 +287,13 @@ mod tests {
         assert_eq!(strained(2, 9_900, 0), Strain::None, "no threshold");
         let unknown = Capacity { cores: 2, load_percent: None };
         assert_eq!(strain(unknown, 80), Strain::None);
+    }
+
+    #[test]
+    fn the_load_leaves_one_place_beside_migrations_and_a_configured_limit_does_not() {
+        let admits = |all, migrations, most| Count { all, migrations }.admits_other(1, most);
+        assert!(admits(1, 1, 4) && admits(2, 2, 4));
+        assert!(!admits(1, 0, 4) && !admits(2, 1, 4) && !admits(1, 1, 1));
     }
 
     #[test]
