@@ -21,6 +21,7 @@ use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::fencing::records::CONFIRMED;
+use crate::cluster::levels::versions::OLDEST_RUNNING;
 use crate::cluster::plans::action::{self, is_on, parameter};
 use crate::cluster::{digest_of, status};
 use crate::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
@@ -277,7 +278,9 @@ impl Controller {
         let Some(lost) = &self.quorum_lost else {
             return false;
         };
-        if self.cluster.planned() == 0 || self.has_half_left_in_order() || self.may_await_disks(now)
+        if !self.may_take_over_by_itself()
+            || self.has_half_left_in_order()
+            || self.may_await_disks(now)
         {
             return false;
         }
@@ -292,6 +295,11 @@ impl Controller {
             || nodes.any(|(node, record)| {
                 record.online && !self.cluster.is_remote(node) && is_lost(node)
             })
+    }
+
+    /// A group below a running level may have programs that cannot read a take-over.
+    fn may_take_over_by_itself(&self) -> bool {
+        self.cluster.planned() > 0 && self.cluster.versions().level() >= OLDEST_RUNNING
     }
 
     /// Whether operators have stopped half of the voters, and have not confirmed all of them to be down. A take-over would

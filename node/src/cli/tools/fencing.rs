@@ -30,7 +30,7 @@ use crate::cli::shared::{agents, output};
 #[command(name = "stonith_admin", version, disable_version_flag = true, disable_help_flag = true)]
 pub(super) struct Args {
     /// Print help
-    #[arg(short = '?', long, action = ArgAction::Help)]
+    #[arg(long, action = ArgAction::Help)]
     help: Option<bool>,
     #[command(flatten)]
     place: Place,

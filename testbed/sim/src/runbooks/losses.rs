@@ -107,11 +107,14 @@ impl World {
         let (index, plan) = (own.core.cluster().index(), own.core.cluster().planned());
         let workers = self.scenario.controllers..self.machines.len();
         let known = self.guarded_machines(own.core.cluster());
+        let unknown = Vec::from_iter(workers.clone().filter(|at| !known.contains(at)));
         let silent =
             Vec::from_iter(workers.filter(|at| {
                 !known.contains(at) && !own.core.is_connected(&self.machines[*at].name)
             }));
         note!(self, "the entries after {index} may be lost");
+        // The earlier machine of a name is not connected either.
+        unknown.into_iter().for_each(|machine| self.machines[machine].on_predecessor.clear());
         for machine in silent {
             self.lose_power(machine, false);
             self.machines[machine].died_with.clear();

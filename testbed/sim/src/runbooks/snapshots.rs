@@ -87,6 +87,7 @@ impl World {
             if !snapshot.guarded.contains(&machine) {
                 self.lose_power(machine, false);
                 self.machines[machine].died_with.clear();
+                self.machines[machine].on_predecessor.clear();
             } else if machine < controllers {
                 self.lose_power(machine, false);
             }

@@ -18,7 +18,7 @@ pub enum Outlook {
 impl Controller {
     /// The outlook of a controller that has lost its quorum, if its voters have halves.
     pub fn outlook(&self) -> Outlook {
-        if self.cluster.planned() == 0 {
+        if !self.may_take_over_by_itself() {
             return Outlook::NeedsOthers;
         }
         let Some(take_over) = self.quorum_lost.as_ref().map(|lost| &lost.take_over) else {

@@ -18,6 +18,7 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::goal::{Goal, Promoted};
 use crate::cli::shared::live::{Live, POLL};
 use crate::cli::shared::lookup::find;
+use crate::cli::shared::output;
 use crate::cli::shared::status_text::plan;
 use crate::cli::shared::wait::Patience;
 
@@ -28,6 +29,9 @@ pub(super) struct Args {
     /// Cancel it even if the guest may then be restarted
     #[arg(long)]
     force: bool,
+    /// Only check whether it can be cancelled, and change nothing
+    #[arg(long)]
+    dry_run: bool,
     /// Stop waiting after SECONDS (exit code 124)
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
@@ -35,7 +39,7 @@ pub(super) struct Args {
     target: Target,
 }
 
-pub(super) fn run(Args { resource: id, force, timeout, target }: &Args) -> Outcome {
+pub(super) fn run(Args { resource: id, force, dry_run, timeout, target }: &Args) -> Outcome {
     let live = Live::unless_file(target)?;
     let (status, cib) = (live.current_status()?, live.cib()?);
     find(&cib, id)?;
@@ -52,6 +56,9 @@ pub(super) fn run(Args { resource: id, force, timeout, target }: &Args) -> Outco
         let message =
             format!("{id} may be restarted: {why}\nNothing was changed. Confirm it with --force.");
         return Err(Failure::new(Exit::NotSafe, message));
+    }
+    if *dry_run {
+        return output::print(&format!("the migration of {id} from {source} would be cancelled\n"));
     }
     let clock = Clock::start();
     while migration(&live.current_status()?, id).is_some_and(|it| it.order == *order) {
