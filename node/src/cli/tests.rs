@@ -113,9 +113,24 @@ fn every_command_shows_an_example_that_is_a_command() {
 /// A new command has a preview, or gets a place in one of these lists.
 #[test]
 fn every_command_that_changes_the_cluster_has_a_dry_run() {
-    const READING: [&str; 16] = [
-        "list", "show", "get", "log", "explain", "wait", "history", "diff", "export", "verify",
-        "members", "help", "play", "input", "check", "schema",
+    const READING: [&str; 17] = [
+        "list",
+        "show",
+        "get",
+        "log",
+        "explain",
+        "wait",
+        "history",
+        "diff",
+        "export",
+        "verify",
+        "members",
+        "help",
+        "play",
+        "input",
+        "check",
+        "schema",
+        "guard-apt",
     ];
     const DAEMONS: [&str; 2] = ["qdevice", "qnetd"];
     fn visit(command: &clap::Command) {

@@ -43,6 +43,7 @@ reinstall_packages() {
 
 run_the_old_playbook() {
     local machine variables
+    [ -z "${LOCKSTEP_WITHOUT_PLAYBOOK:-}" ] || return 0
     [ -n "${LOCKSTEP_ROLES:-}" ] || { echo "SKIPPED: the playbook needs its roles in LOCKSTEP_ROLES" && return; }
     for machine in "${machines[@]}"; do
         echo "$machine ansible_host=10.77.0.${machine#n} ansible_python_interpreter=/usr/bin/python3"

@@ -72,7 +72,7 @@ struct Count {
 }
 
 impl Count {
-    /// Whether a node that takes `most` actions, and `room` at its present load, takes one that is no migration. The
+    /// Whether a node that takes `most` actions, and `room` at its present load, takes one that is not a migration. The
     /// load always leaves one place beside the migrations: they may take many minutes, and a recovery would wait.
     fn admits_other(self, room: usize, most: usize) -> bool {
         self.all < room || self.all == self.migrations && self.all < most
