@@ -136,7 +136,15 @@ impl Orders {
         let show = |units: &[&str]| {
             systemctl(&[&["show", "--property=After,Wants,Requires"], units].concat())
         };
-        Ok(Self::of(&show(&PACEMAKER)?, &show(&[LOCKSTEP])?))
+        Ok(Self::of(&show(&PACEMAKER)?, &show(&[LOCKSTEP])?).without_services(Path::new(SETTINGS)))
+    }
+
+    /// Drops the units that Pacemaker has started. Their order has to end with their stop, or a shutdown would stop them
+    /// only after Lockstep, which waits for them.
+    fn without_services(mut self, folder: &Path) -> Self {
+        let added = |unit: &String| folder.join(format!("{unit}.d")).join(BY_PACEMAKER.file);
+        self.after.retain(|unit| !added(unit).exists());
+        self
     }
 
     fn of(pacemaker: &str, lockstep: &str) -> Self {
@@ -192,6 +200,15 @@ fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_order_of_a_service_of_the_cluster_is_not_kept() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("app.service.d")).unwrap();
+        fs::write(folder.path().join("app.service.d/50-pacemaker.conf"), "").unwrap();
+        let orders = Orders::of("After=app.service hana.service\n", "");
+        assert!(orders.without_services(folder.path()).after.iter().eq(["hana.service"]));
+    }
 
     #[test]
     fn only_the_orders_of_the_site_are_carried_over() {
