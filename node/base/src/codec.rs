@@ -40,7 +40,6 @@ pub fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, CodecError> {
 }
 
 /// Like [`encode`], for a value whose bytes are too many to have in memory at once.
-#[doc(hidden)]
 pub fn write<T: Encode>(value: &T, to: &mut impl Write) -> io::Result<()> {
     bincode::encode_into_std_write(value, to, bincode::config::standard())
         .map(drop)
@@ -48,7 +47,6 @@ pub fn write<T: Encode>(value: &T, to: &mut impl Write) -> io::Result<()> {
 }
 
 /// Like [`decode`], for such a value.
-#[doc(hidden)]
 pub fn read<T: Decode<()>>(mut from: impl Read) -> Result<T, CodecError> {
     let config = bincode::config::standard().with_limit::<MAX_BYTES>();
     let value = bincode::decode_from_std_read(&mut from, config)?;

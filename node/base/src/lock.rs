@@ -44,7 +44,6 @@ impl FolderLock {
 
     /// Makes the file again, if it was deleted or changed. Fails if the folder is gone: it may have been moved on purpose,
     /// and another one at its place is not this process's.
-    #[doc(hidden)]
     pub fn repair(&mut self) -> Result<(), LockError> {
         if !is_at(&self.folder, &self.path) {
             return Err(LockError::Io {

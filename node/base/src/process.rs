@@ -51,7 +51,6 @@ impl Process {
     }
 
     /// The ids of its children, of their children, and so on.
-    #[doc(hidden)]
     pub fn descendants(self) -> Vec<u32> {
         let (mut open, mut all) = (children(self.id), Vec::new());
         while let Some(id) = open.pop() {
@@ -77,7 +76,6 @@ impl Process {
     }
 
     /// Sends SIGTERM if it still exists. Returns whether it did.
-    #[doc(hidden)]
     pub fn terminate(self) -> bool {
         self.pid().is_some_and(|pid| self.is_alive() && kill_process(pid, Signal::TERM).is_ok())
     }
@@ -118,13 +116,11 @@ impl FromStr for Process {
 
 /// Sends SIGKILL to a process group, and to the groups that descendants of its leader have begun, as `timeout` does.
 /// Daemons are spared. Returns whether the first group existed.
-#[doc(hidden)]
 pub fn kill_groups_of(leader: u32) -> bool {
     signal_groups_of(leader, Signal::KILL)
 }
 
 /// The same with SIGTERM.
-#[doc(hidden)]
 pub fn terminate_groups_of(leader: u32) -> bool {
     signal_groups_of(leader, Signal::TERM)
 }

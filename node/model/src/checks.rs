@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::command::RolloutJob;
 use crate::cluster::nodes::hidden_attributes;
-use crate::cluster::nodes::rollout::{Rollout, Stage};
+use crate::cluster::rollout::{Rollout, Stage};
 use crate::cluster::{base_name, view};
 use crate::edit;
 use crate::orders::{AgentName, Operation};
@@ -28,11 +28,9 @@ pub const REQUEST: &str = "lockstep-check";
 pub const REPORT: &str = "lockstep-checked";
 
 /// The private attribute with the fence device that a node's check is asking. Some devices take only one session.
-#[doc(hidden)]
 pub const ASKING: &str = "lockstep-asking";
 
 /// The private attribute by which an operator cancels a migration from a node. Its value is the order of that migration.
-#[doc(hidden)]
 pub const CANCEL: &str = "lockstep-cancel";
 
 /// The requests of executors. They are not part of the API.
@@ -57,7 +55,6 @@ pub struct Demand {
     #[serde(default)]
     pub chore: Option<Chore>,
     /// The order of a migration that an operator has cancelled, until it ends.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<String>,
 }
@@ -102,11 +99,9 @@ pub struct Check {
     /// A storage resource that the service needs, and that is not active on this node.
     pub storage: Option<String>,
     /// Any other resource that the service needs, and that is not active on this node.
-    #[doc(hidden)]
     #[serde(default)]
     pub needs: Option<String>,
     /// The nodes to which the path of a migration is to be tried.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<String>,
 }
@@ -169,61 +164,49 @@ pub enum Verdict {
         why: String,
     },
     /// Processes of the service have outlived its stop, in this scope of systemd.
-    #[doc(hidden)]
     Outlives {
         scope: String,
     },
     /// The service would start, but could not migrate from here to these nodes.
-    #[doc(hidden)]
     CannotMigrate {
         to: Vec<String>,
         why: String,
     },
     /// The service has not passed its health check since its start.
-    #[doc(hidden)]
     WarmsUp {
         why: String,
     },
     /// The worker could not start again without this file.
-    #[doc(hidden)]
     LostKeys {
         missing: PathBuf,
     },
     /// The executor's folder cannot be written.
-    #[doc(hidden)]
     CannotWrite {
         why: String,
     },
     /// A write to a worker's folder does not end. A controller measures the disk of its own machine.
-    #[doc(hidden)]
     DiskPauses,
     /// The host name of the service's health check has no address at present.
-    #[doc(hidden)]
     Unresolved {
         why: String,
         /// Whether the check goes on with an earlier address.
         is_checked: bool,
     },
     /// The service runs, and its address is on this link, which is down.
-    #[doc(hidden)]
     LinkDown {
         link: String,
     },
     /// The machine's hypervisor does not answer.
-    #[doc(hidden)]
     NoHypervisor {
         why: String,
     },
     /// The guest is paused until an operator resumes it. The reason is in libvirt's words.
-    #[doc(hidden)]
     Paused {
         why: String,
     },
     /// The guest runs, although its agent does not find it.
-    #[doc(hidden)]
     Overlooked,
     /// The guest is migrating to another node.
-    #[doc(hidden)]
     Migrates {
         to: String,
         /// In seconds since the epoch.
@@ -233,14 +216,11 @@ pub enum Verdict {
         /// The share of its memory that has been sent, if libvirt tells.
         percent: Option<u8>,
     },
-    #[doc(hidden)]
     Wraps(Wrapper),
-    #[doc(hidden)]
     OtherManager(OtherManager),
 }
 
 /// A unit that runs nothing, and only starts other units. It stays active whatever happens to them.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wrapper {
     pub unit: String,
@@ -250,7 +230,6 @@ pub struct Wrapper {
 }
 
 /// The real Pacemaker or Corosync, on a machine of Lockstep.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OtherManager {
     /// Its units that run or are enabled.
@@ -297,7 +276,6 @@ pub struct Report {
 }
 
 /// Whether an agent runs a guest of libvirt.
-#[doc(hidden)]
 pub fn is_libvirt(agent: &AgentName) -> bool {
     agent.class == "ocf" && agent.kind == "VirtualDomain"
 }

@@ -28,7 +28,6 @@ pub mod fencing;
 pub mod forecast;
 mod founding;
 mod guard;
-#[doc(hidden)]
 pub mod health;
 mod hold_ups;
 mod invariants;
@@ -42,16 +41,13 @@ mod quorum_lost;
 mod released;
 mod repeats;
 mod round;
-#[doc(hidden)]
 pub mod self_fencing;
 mod sign_offs;
 mod suspension;
 mod take_over;
-#[doc(hidden)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,27 +80,20 @@ use round::Cause;
 use sign_offs::PendingSignOff;
 
 pub use absence::{PowerQuery, PowerStatus};
-#[doc(hidden)]
 pub use departure::EXECUTOR_ENDS_MS;
 pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
 pub use fencing::halves;
 pub use guard::{Guard, GuardAct};
-#[doc(hidden)]
 pub use hold_ups::HoldUp;
-#[doc(hidden)]
 pub use leading::arrivals::Exclusion;
-#[doc(hidden)]
 pub use leading::planning::Unready;
-#[doc(hidden)]
 pub use overdue::Overdue;
-#[doc(hidden)]
 pub use own_tenure::Halt;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
 pub use repeats::Repeated;
-#[doc(hidden)]
 pub use take_over::CONFIRMATION_MS;
 pub use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
@@ -205,31 +194,22 @@ pub enum Input {
     /// Time has passed.
     Tick,
     /// An executor connected in this tenure.
-    #[doc(hidden)]
     JoinedInTenure { connection: ConnectionId, executor: Joined, tenure: Tenure },
     /// The tenure of this machine's executor has ended, as its folder says.
-    #[doc(hidden)]
     TenureEnded(End),
     /// This controller's own node is to leave the cluster. Later requests change nothing.
-    #[doc(hidden)]
     Leave { node: String },
     /// The nodes whose controllers answer now. It comes before each tick.
-    #[doc(hidden)]
     Answering { nodes: BTreeSet<String> },
     /// The answer to [`Effect::AskPower`].
-    #[doc(hidden)]
     Power { query: PowerQuery, is_off: bool },
     /// New times after which a node, and the quorum, count as lost.
-    #[doc(hidden)]
     Timeouts { node_lost_ms: u64, quorum_lost_ms: u64 },
     /// The limit for concurrent actions that a node has set for itself.
-    #[doc(hidden)]
     ActionLimit { node: String, limit: Option<NonZeroU32> },
     /// The shell has found this out about its machine.
-    #[doc(hidden)]
     Measured(Measured),
     /// The report of another controller.
-    #[doc(hidden)]
     Health(Box<Health>),
 }
 
@@ -286,22 +266,16 @@ pub enum Effect {
         outcome: Result<(), cluster::Refusal>,
     },
     /// Ask fence devices whether a silent machine is off, and answer with [`Input::Power`].
-    #[doc(hidden)]
     AskPower(PowerQuery),
     /// End the connection to an executor.
-    #[doc(hidden)]
     Close(ConnectionId),
     /// Send a report to all other controllers.
-    #[doc(hidden)]
     TellHealth(Box<Health>),
     /// Transfer the lead to the controller of this node.
-    #[doc(hidden)]
     HandOver { to: String, why: &'static str },
     /// End this machine's executor, so that one of this version is started. Services keep running.
-    #[doc(hidden)]
     ReplaceExecutor,
     /// Have a leader elected with a higher term than this one, which the executor of that node remembers.
-    #[doc(hidden)]
     SkipTerm { term: u64, node: String },
 }
 
@@ -460,7 +434,6 @@ impl Controller {
     }
 
     /// Names the controller's machine. The controller leaves together with an executor of that name.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_machine(mut self, node: &str) -> Self {
         self.own.node = Some(node.to_owned());
@@ -468,7 +441,6 @@ impl Controller {
     }
 
     /// Says what tells the controller's machine from a copy of its disk, and from its earlier boots.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_host(mut self, host: Host) -> Self {
         self.own.host = Some(host);
@@ -476,7 +448,6 @@ impl Controller {
     }
 
     /// Says what the folder of this machine's executor contains as the controller starts.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_tenancy(mut self, stored: Option<&Tenancy>) -> Self {
         self.own.open_at_start = stored.filter(|it| it.end.is_none()).map(|it| it.tenure);

@@ -10,7 +10,6 @@ pub mod defaults;
 pub mod difference;
 pub mod group;
 pub mod hold;
-#[doc(hidden)]
 pub mod id;
 pub mod keep;
 pub mod meta;
@@ -20,13 +19,10 @@ pub mod older;
 pub mod operation;
 pub mod option;
 pub mod place;
-#[doc(hidden)]
 pub mod protection;
-#[doc(hidden)]
 pub mod runtime;
 pub mod sum;
 pub mod update;
-#[doc(hidden)]
 pub mod utilization;
 
 use std::collections::BTreeSet;
@@ -148,7 +144,6 @@ pub fn is_promotable(cib: &Document, resource: ElementId) -> bool {
 }
 
 /// Whether two elements have the same content. The order of attributes does not matter.
-#[doc(hidden)]
 pub fn is_same(one: (&Document, ElementId), other: (&Document, ElementId)) -> bool {
     let [one, other] = [one, other].map(|(cib, top)| {
         cib.subtree_nodes(top)

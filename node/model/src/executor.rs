@@ -27,7 +27,6 @@ mod recovery;
 mod repeats;
 mod roles;
 mod runs;
-#[doc(hidden)]
 pub mod tenancy;
 #[cfg(test)]
 mod tests;
@@ -82,7 +81,6 @@ pub enum Input {
     /// The time that [`Executor::next_wake_ms`] asked for may have come.
     Tick,
     /// The health check of a resource has begun to fail for this reason, or passes again.
-    #[doc(hidden)]
     Checked { resource: String, failure: Option<String> },
 }
 
@@ -117,7 +115,6 @@ pub struct StartRun {
 
 impl StartRun {
     /// Whether the journal has to have its order. After a crash, nothing else would tell that the service runs.
-    #[doc(hidden)]
     pub fn needs_journal(&self) -> bool {
         matches!(self.operation.task.as_str(), "start" | "promote" | "migrate_from")
     }
@@ -257,7 +254,6 @@ impl Executor {
     }
 
     /// Whether the end of this process would interrupt an order that does more than look at a service.
-    #[doc(hidden)]
     pub fn is_at_work(&self) -> bool {
         let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);
         let mut jobs = waiting.chain(self.running.values().map(|running| &running.job));

@@ -19,5 +19,4 @@ pub mod policy;
 mod sample;
 pub mod sbd;
 pub mod support;
-#[doc(hidden)]
 pub mod watching;

@@ -13,7 +13,6 @@ mod operation;
 mod order;
 mod outcome;
 mod remains;
-#[doc(hidden)]
 pub mod tenure;
 
 pub use capacity::Capacity;
@@ -26,7 +25,6 @@ pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub use order::{Order, OrderKey, Report, Work};
-#[doc(hidden)]
 pub use outcome::NEVER_ANSWERED;
 pub(crate) use outcome::UNKILLABLE;
 pub(crate) use outcome::UNRECORDED;

@@ -7,13 +7,10 @@
 mod admission;
 mod capacity;
 mod clones;
-#[doc(hidden)]
 pub mod fence_devices;
 mod outlook;
 mod requested;
-#[doc(hidden)]
 pub mod strategy;
-#[doc(hidden)]
 pub mod values;
 
 use std::collections::{BTreeMap, BTreeSet};

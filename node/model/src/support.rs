@@ -20,7 +20,7 @@ use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::value::{boolean, interval};
 
 use crate::edit::update::is_fence_device;
-use crate::{acl, watching};
+use crate::{acl, edit, watching};
 
 /// How Lockstep treats an option, an element or an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,9 +161,33 @@ impl Search<'_> {
             }
             "primitive" | "template" => self.agent(element),
             "acl_permission" => self.permission(element),
+            "rsc_location" => self.location(element),
             _ => {}
         }
         self.look(Kind::Element, element, name, "");
+    }
+
+    /// The engine lets a bundle prefer a container as its host, as Pacemaker does. The plans for that never complete.
+    fn location(&mut self, constraint: ElementId) {
+        let cib = self.cib;
+        let attr = |name| cib.attr(constraint, name).unwrap_or_default();
+        let is_bundle = |id| edit::resource(cib, id).is_some_and(|it| cib.name(it) == "bundle");
+        let (bundle, node) = (attr("rsc"), attr("node"));
+        let replica = node.rsplit_once('-').filter(|(_, number)| number.parse::<u32>().is_ok());
+        if replica.is_some_and(|(owner, _)| is_bundle(owner))
+            && is_bundle(bundle)
+            && !attr("score").starts_with('-')
+        {
+            self.found.push(Missing {
+                place: cib.nearest_position(constraint),
+                text: format!(
+                    "constraint '{}' lets the bundle '{bundle}' run in the container '{node}', which keeps its \
+                     services from starting: name a host instead",
+                    attr("id")
+                ),
+                is_harmful: true,
+            });
+        }
     }
 
     fn pair(&mut self, pair: ElementId, set: &str) {

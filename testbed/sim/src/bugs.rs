@@ -24,7 +24,6 @@ pub enum Bug {
     /// Actions that must wait for fencing do not wait.
     StartBeforeFencing,
     /// A plan does not know of the stops that are running.
-    #[doc(hidden)]
     OvertakeStop,
     /// Half of the controllers go on although the others were not switched off.
     TakeOverUnfenced,
@@ -96,35 +95,26 @@ pub enum Bug {
     /// The status shows drills that were played before something broke.
     StaleReserve,
     /// Controllers do not tell each other what they have measured.
-    #[doc(hidden)]
     NoReports,
     /// The status recommends a command that only shows something.
     WrongRemedy,
     /// A controller takes a restored `cib.xml` for its own copy.
     IgnoreBackup,
     /// A failed notification abandons its plan.
-    #[doc(hidden)]
     AbandonOnNotify,
     /// The deletion of a history is not followed by a plan that starts anything.
-    #[doc(hidden)]
     NoPlanAfterDeletion,
     /// The status takes a replica for a service that runs.
-    #[doc(hidden)]
     ReplicaIsEnough,
     /// An action only times out when its process has ended.
-    #[doc(hidden)]
     WaitForProcess,
     /// Actions run as if an agent that has survived its kill had ended.
-    #[doc(hidden)]
     ForgetSurvivor,
     /// A preview takes for granted that a fencing which has failed succeeds.
-    #[doc(hidden)]
     PreviewTrustsFencing,
     /// A preview does not know the actions under way.
-    #[doc(hidden)]
     PreviewIgnoresActions,
     /// Controllers with old disks believe that a node has stayed away.
-    #[doc(hidden)]
     TrustOldLog,
 }
 

@@ -382,6 +382,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "check/waits.rs",
         "is_opaque",
     ),
+    (
+        "Two resources that have to run both together and apart may start beside each other.",
+        AskedFor,
+        "check/overlaps/constraints.rs",
+        "is_contradicted",
+    ),
     ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (

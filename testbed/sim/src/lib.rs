@@ -201,22 +201,16 @@ pub struct Summary {
     /// Configurations under which the engine alone never comes to rest.
     pub restless: u64,
     /// Previews that were compared with what happened.
-    #[doc(hidden)]
     pub previews: u64,
     /// Those of them that were made in the middle of a plan, or with a lost machine.
-    #[doc(hidden)]
     pub previews_in_trouble: u64,
     /// Those of them that did not come true, because an assumption that they had named did not hold.
-    #[doc(hidden)]
     pub previews_excused: u64,
     /// Files of logs and journals that were flipped, cut or deleted.
-    #[doc(hidden)]
     pub damaged_files: u64,
     /// Times that a clock was set wrong.
-    #[doc(hidden)]
     pub wrong_clocks: u64,
     /// Times that a machine or a path became half broken.
-    #[doc(hidden)]
     pub grey_faults: u64,
 }
 

@@ -14,16 +14,12 @@ pub enum Mode {
     /// Machines that found a cluster from `corosync.conf`.
     Founding,
     /// A cluster whose operator compares previews with what happens.
-    #[doc(hidden)]
     Previews,
     /// A cluster in which files are damaged and clocks are wrong, beside the seed's other faults.
-    #[doc(hidden)]
     Worn,
     /// As `Mixed`, and machines are half broken in every run.
-    #[doc(hidden)]
     Grey,
     /// A cluster whose engine plans random starts, promotions and migrations.
-    #[doc(hidden)]
     Hostile,
 }
 

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
+use lockstep_model::cluster::command::VERSION;
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
@@ -362,6 +363,11 @@ impl World {
     /// Notes that a rule is broken; the first one counts.
     pub(super) fn violate(&mut self, rule: &'static str, what: String) {
         if self.hostile.is_none() || rule == NEVER_TWICE {
+            let controllers = self.machines.iter().filter_map(|it| it.controller.as_ref());
+            let what = match controllers.map(|it| it.core.cluster().versions().level()).max() {
+                Some(level @ ..VERSION) => format!("{what} (at level {level})"),
+                _ => what,
+            };
             self.violation.get_or_insert((rule, what));
         }
     }

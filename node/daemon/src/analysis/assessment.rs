@@ -28,12 +28,10 @@ use lockstep_engine::time::Timestamp;
 
 pub use crate::analysis::drill::reserve::Drilled;
 pub use controllers::of_controller;
-#[doc(hidden)]
 pub use facts::QuorumDevice;
 pub use facts::{LinkNumbers, Remark, Weight};
 pub use facts::{OwnFacts, Voters};
 pub(crate) use health::{copied_log, lost_log};
-#[doc(hidden)]
 pub use placement::Whereabouts;
 pub use placement::{Observation, Placement};
 
@@ -62,7 +60,6 @@ pub struct Knowledge {
     /// What each controller that answers knows about itself.
     pub facts: Vec<OwnFacts>,
     /// What all controllers have measured.
-    #[doc(hidden)]
     pub health: Survey,
     /// The result of the latest drills.
     pub drilled: Option<Drilled>,
@@ -142,7 +139,6 @@ impl Knowledge {
     }
 
     /// The same, with an [overview](Self::overview) that is already known.
-    #[doc(hidden)]
     pub fn conclude(&self, overview: Overview, mut placement: Placement) -> Assessment {
         let Overview { problems, mut down, mut without_primary, starting, unprobed, .. } = overview;
         down.retain(|name, _| !unprobed.contains(name) && !self.past.being_started.contains(name));
@@ -197,7 +193,6 @@ impl Knowledge {
     }
 
     /// The engine's view. Without a quorum, only the notices about settings still hold: the state has moved on.
-    #[doc(hidden)]
     pub fn overview(&self) -> Overview {
         let mut overview = problems::overview(&self.cib, self.now, &self.past);
         if self.no_quorum.is_none() {

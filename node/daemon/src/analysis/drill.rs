@@ -29,7 +29,6 @@ use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
 pub use preview::preview;
-#[doc(hidden)]
 pub use preview::preview_retirement;
 pub use preview::preview_steps;
 pub(crate) use preview::rehearse;
@@ -199,7 +198,6 @@ pub fn with_configuration(cib: &Document, new: &Document) -> Document {
 }
 
 /// The same, or why the cluster would refuse that configuration.
-#[doc(hidden)]
 pub fn try_configuration(cib: &Document, new: &Document) -> Result<Document, Refusal> {
     let members = status::node_names(cib);
     let nodes =

@@ -4,7 +4,6 @@
 //! it will bring about by itself does not count as a problem. Each problem is one cause, and lists what is down
 //! because of it.
 
-#[doc(hidden)]
 pub mod capacity;
 mod causes;
 mod checks;
@@ -192,7 +191,6 @@ impl Problem {
 
 /// All problems of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Overview {
     /// The most severe first.
     pub(crate) problems: Vec<Problem>,

@@ -5,7 +5,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::command::{Lifetime, RolloutStep};
-use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
+use lockstep_model::cluster::rollout::{Rollout, Stage};
 use lockstep_model::cluster::{attributes, status, view};
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Step};

@@ -118,7 +118,6 @@ pub struct FencingText {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub device: Option<String>,
     /// Why it was necessary, as a clause; only with `amiss`, and only for the latest fencing.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }
@@ -192,13 +191,11 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<String>,
     /// Its utilization attributes.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<CapacityStatus>,
 }
 
 /// A capacity of a node.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CapacityStatus {
     pub name: String,
@@ -328,13 +325,11 @@ pub struct PlanStatus {
     /// Number of voters.
     pub voters: usize,
     /// Present while the plan only waits for actions of earlier plans.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leftover: Option<Leftover>,
 }
 
 /// What is left of a plan that only waits for actions of earlier ones.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Leftover {
     /// No change after this log index has caused the running actions.
@@ -410,7 +405,6 @@ pub struct Supposed {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config: Option<ConfigText>,
     /// The requests for `POST /v1/attribute` that lead to this.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attributes: Vec<AttributeRequest>,
 }

@@ -291,7 +291,6 @@ impl Agents {
     }
 
     /// Moves a daemon that another manager has started into a scope of its resource. Returns whether that has worked.
-    #[doc(hidden)]
     pub async fn adopt(&self, resource: &str, daemon: Process) -> bool {
         self.systemd.adopt(resource, daemon).await
     }

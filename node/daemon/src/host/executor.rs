@@ -38,7 +38,6 @@ mod capacity;
 mod certificates;
 mod checker;
 mod container;
-#[doc(hidden)]
 pub mod departure;
 mod dial;
 mod directory;
@@ -46,7 +45,6 @@ mod guests;
 pub mod journal;
 mod keeper;
 mod leftovers;
-#[doc(hidden)]
 pub mod log_file;
 mod logins;
 mod pid_files;
@@ -67,7 +65,6 @@ use lockstep_model::orders::tenure::Reaction;
 
 #[cfg(fuzzing)]
 pub use keeper::cut_off;
-#[doc(hidden)]
 pub use lockstep_model::executor::tenancy;
 pub use lockstep_model::executor::{
     Effects, Executor, Identity, Input, Orphan, Record, RunId, StartRun,
@@ -80,7 +77,6 @@ pub use lockstep_model::orders::{
 };
 
 /// Carries out `fencing-reaction` on a machine that was fenced, and is still running.
-#[doc(hidden)]
 pub fn react(reaction: Reaction) {
     if reaction == Reaction::Panic {
         let failed = rustix::system::reboot(rustix::system::RebootCommand::Restart);

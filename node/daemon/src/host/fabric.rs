@@ -61,7 +61,6 @@ pub enum Greeter {
     /// Another controller of the cluster.
     Controller { id: u64 },
     /// An executor that names its tenure. Only for a controller that has agreed on the second protocol.
-    #[doc(hidden)]
     Tenant { node: String, journal: u64, incarnation: u64, acknowledged: u64, tenure: Tenure },
 }
 

@@ -23,5 +23,4 @@ pub const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 /// The name of the witness that stands for a quorum device, as `corosync-quorumtool` lists it.
 pub const QDEVICE: &str = "Qdevice";
 /// The file that exists while `lockstep migrate` hands this machine over. Only then may Pacemaker run beside Lockstep.
-#[doc(hidden)]
 pub const MIGRATION: &str = "/etc/lockstep/migration";

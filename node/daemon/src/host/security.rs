@@ -86,7 +86,6 @@ pub enum SecurityError {
     #[error("the system gives no random numbers")]
     NoRandomness,
     /// This machine's clock shows a time, in seconds since the epoch, that cannot be right.
-    #[doc(hidden)]
     #[error(
         "this machine's clock shows {}, and no certificate is valid at that time: set the clock",
         date_and_time(*.0)

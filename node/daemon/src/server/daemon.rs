@@ -58,8 +58,8 @@ use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
 use crate::server::driver::{core, proposer};
-use crate::server::http::{self};
-use crate::server::report::{self, wire::REPORTS};
+use crate::server::report::wire::REPORTS;
+use crate::server::{http, report};
 
 pub use identity::{IdentityError, claim_new};
 pub use supervisor::ExecutorProgram;
@@ -126,13 +126,11 @@ pub enum DaemonError {
     )]
     Fenced(Reaction),
     /// A service from before a fencing could not be stopped.
-    #[doc(hidden)]
     #[error(
         "a service is left from before this node was fenced, and cannot be stopped: restart this machine"
     )]
     Stuck,
     /// Another machine is this node.
-    #[doc(hidden)]
     #[error("{NAMESAKE}")]
     Namesake,
     /// The others have founded a cluster without this machine, which only waited for them.

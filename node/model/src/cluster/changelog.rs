@@ -20,8 +20,10 @@ use crate::edit::hold::Purpose;
 
 /// Upper bound on the changes that are kept.
 const MAX_CHANGES: usize = 1000;
+
 /// Upper bound on those of them that agents made.
 const MAX_BY_AGENTS: usize = 100;
+
 /// Upper bound on their XML, in bytes. The latest change is always kept.
 const MAX_BYTES: usize = 8 << 20;
 
@@ -29,7 +31,6 @@ const MAX_BYTES: usize = 8 << 20;
 pub const AGENT: &str = "an agent";
 
 /// From level 7 on: the messages of the recorded changes, by the log indexes of those.
-#[doc(hidden)]
 pub type Messages = BTreeMap<u64, String>;
 
 /// One change of the configuration.
@@ -195,19 +196,18 @@ impl Scope {
 impl Cluster {
     /// The latest changes of the configuration.
     pub fn changelog(&self) -> &Changelog {
-        &self.additions.changelog
+        &self.changelog
     }
 
-    #[doc(hidden)]
     pub fn messages(&self) -> &Messages {
         &self.messages
     }
 
     /// Also drops the messages of changes that are no longer recorded.
     pub(super) fn annotate(&mut self, index: u64, message: String) {
-        if Feature::KeepsMessages.is_in(self.versions.level()) {
+        if self.cib.has(Feature::KeepsMessages) {
             self.messages.insert(index, message);
-            let changelog = &self.additions.changelog;
+            let changelog = &self.changelog;
             self.messages.retain(|index, _| changelog.iter().any(|change| change.index == *index));
         }
     }
@@ -216,7 +216,7 @@ impl Cluster {
     pub(super) fn original_for(&self, command: &Command) -> Option<Original> {
         let cib = &self.cib;
         let scope = match command {
-            _ if !Feature::RecordsChanges.is_in(self.versions.level()) => return None,
+            _ if !self.cib.has(Feature::RecordsChanges) => return None,
             Command::ReplaceConfig { .. } | Command::PatchConfig { .. } => Scope::All,
             Command::Disable { resource } => Scope::Around(edit::resource(cib, resource)),
             Command::SetAttribute { node, name, lifetime: Lifetime::Permanent, .. }
@@ -241,13 +241,13 @@ impl Cluster {
 
     /// Gives the beginning of a rolling restart an entry, which its author then signs.
     pub(super) fn record_rollout(&mut self) {
-        if Feature::RecordsRollouts.is_in(self.versions.level()) {
+        if self.cib.has(Feature::RecordsRollouts) {
             self.add_change(self.epoch(), Arc::default());
         }
     }
 
     fn add_change(&mut self, from: Epoch, differences: Arc<[Difference]>) {
-        let (index, at, to) = (self.index, self.clock, self.epoch());
-        self.additions.changelog.add(Change { index, at, from, to, author: None, differences });
+        let (index, at, to) = (self.index, self.cib.time, self.epoch());
+        self.changelog.add(Change { index, at, from, to, author: None, differences });
     }
 }

@@ -1,11 +1,9 @@
 //! Claims each start, promotion and migration in the [ledger](super::ledger), as soon as it is due.
 //!
 //! That happens in the entry that makes the action due, so a claim costs no commit of its own. The leader only sends an
-//! action whose order the ledger covers. [`evidence`] feeds the ledger, and [`refusals`] deals with the claims that stand
-//! in the way.
+//! action whose order the ledger covers. [`evidence`] feeds the ledger.
 
 mod evidence;
-mod refusals;
 #[cfg(test)]
 mod tests;
 
@@ -14,43 +12,33 @@ use std::collections::BTreeSet;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
 
-use super::Cluster;
-use super::event::What;
-use super::ledger::{Ended, Purpose, Request, Rival};
-use super::levels::feature::Feature;
+use super::ledger::{Ended, Ledger, Purpose, Request};
+use super::nodes::Nodes;
+use super::plans::Plans;
 use super::plans::action::{is_on_connection, meta};
 use super::plans::transition::Transition;
-use super::status::Presence;
 use crate::orders::OrderKey;
+
+/// From level 7 on: where each service may run.
+#[derive(Default)]
+pub(super) struct Claims {
+    pub(super) ledger: Ledger,
+    /// Snapshots lack it.
+    pub(super) backlog: Backlog,
+}
 
 /// Finds the due actions that lack their claims, without looking at all of them after each entry.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     /// The number of the plan's released synapses that were looked at.
     examined: usize,
-    refused: BTreeSet<u32>,
+    pub(super) refused: BTreeSet<u32>,
 }
 
-impl Cluster {
-    pub(crate) fn has_claims(&self) -> bool {
-        Feature::KeepsClaims.is_in(self.versions.level())
-    }
-
-    /// After each entry: grants what can be granted.
-    pub(super) fn claim_due_actions(&mut self, news: &mut Vec<What>) {
-        if !self.has_claims() {
-            return;
-        }
-        self.grant_due_requests();
-        if let Some(reason) = self.resolve_refusals(news) {
-            self.interrupt(&reason, news);
-            self.grant_due_requests();
-        }
-    }
-
-    fn grant_due_requests(&mut self) {
-        let Some(plan) = &self.transition else { return };
-        let Backlog { examined, refused } = &mut self.derived.backlog;
+impl Claims {
+    pub(super) fn grant_due_requests(&mut self, plans: &Plans) {
+        let Some(plan) = &plans.transition else { return };
+        let Backlog { examined, refused } = &mut self.backlog;
         let released = &plan.released()[*examined..];
         *examined += released.len();
         // An order of an earlier plan is never sent again.
@@ -61,53 +49,46 @@ impl Cluster {
         });
     }
 
-    /// The node whose claim keeps a due action from getting its own.
-    pub(in crate::cluster) fn claim_against(&self, synapse: u32) -> Option<&str> {
-        let plan = self.transition.as_ref().filter(|plan| plan.is_due(synapse))?;
-        let request = request_of(plan, synapse).filter(|it| !self.ledger.covers(it))?;
-        let rivals = self.ledger.rivals(&request);
-        // An operator needs the node that is in doubt, and not a sound instance of a clone.
-        let is_sound = |it: &Rival<'_>| {
-            self.can_answer(it.node)
-                && matches!(self.presence_on(it.node, it.service), Some(Presence::Running(_)))
-        };
-        let named = rivals.iter().find(|it| !is_sound(it)).or(rivals.first());
-        Some(named.map_or(request.node, |rival| rival.node))
-    }
-
     /// Takes in a new plan. Its leader has seen all orders of the nodes that are online.
-    pub(super) fn withdraw_unsent_claims(&mut self, under_way: &BTreeSet<OrderKey>) {
-        let is_online = |node: &str| self.nodes.get(node).is_some_and(|record| record.online);
+    pub(super) fn withdraw_unsent_claims(&mut self, nodes: &Nodes, under_way: &BTreeSet<OrderKey>) {
+        let is_online = |node: &str| nodes.is_online(node);
         self.ledger.withdraw_unsent(|node, key| is_online(node) && !under_way.contains(&key));
     }
 
     /// Takes in that a node is empty, except for the services that stay. `plan` is the latest one known to come before that.
-    fn clear_claims(&mut self, node: &str, plan: u64, stays: impl Fn(&str) -> bool) {
+    fn clear_claims(
+        &mut self,
+        plans: &Plans,
+        nodes: &Nodes,
+        node: &str,
+        plan: u64,
+        stays: impl Fn(&str) -> bool,
+    ) {
         let ended = self.ledger.clear_node(node, plan, stays);
-        self.derived.backlog = Backlog::default();
-        self.clear_guests_in(&ended);
+        self.backlog = Backlog::default();
+        self.clear_guests_in(plans, nodes, &ended);
     }
 
     /// Lets a service count as gone from a node, without proof.
-    pub(super) fn waive_claim(&mut self, service: &str, node: &str) {
-        let ended = self.ledger.waive(service, node, self.planned);
-        self.derived.backlog = Backlog::default();
-        self.clear_guests_in(&ended);
+    pub(super) fn waive_claim(&mut self, plans: &Plans, nodes: &Nodes, service: &str, node: &str) {
+        let ended = self.ledger.waive(service, node, plans.planned);
+        self.backlog = Backlog::default();
+        self.clear_guests_in(plans, nodes, &ended);
     }
 
     /// A guest ends with its machine.
-    fn clear_guests_in(&mut self, ended: &Ended) {
-        let machines = self.derived.machines.iter().filter(|_| !ended.is_empty());
+    fn clear_guests_in(&mut self, plans: &Plans, nodes: &Nodes, ended: &Ended) {
+        let machines = nodes.machines.iter().filter(|_| !ended.is_empty());
         let guests = machines.filter(|(_, machine)| ended.contains(machine));
         for guest in Vec::from_iter(guests.map(|(guest, _)| guest.clone())) {
-            self.forget_claims_of(&guest);
+            self.forget_claims_of(plans, nodes, &guest);
         }
     }
 
     /// Takes in that a node is off for certain, or gone for good.
-    pub(super) fn forget_claims_of(&mut self, node: &str) {
-        self.ledger.end_sending(node, self.planned);
-        self.clear_claims(node, u64::MAX, |_| false);
+    pub(super) fn forget_claims_of(&mut self, plans: &Plans, nodes: &Nodes, node: &str) {
+        self.ledger.end_sending(node, plans.planned);
+        self.clear_claims(plans, nodes, node, u64::MAX, |_| false);
     }
 }
 

@@ -223,24 +223,18 @@ pub enum Command {
     /// Delete the fencings of a node, or of all nodes, from the history.
     ForgetFencings { node: Option<String> },
     /// Something has happened in the life of a node.
-    #[doc(hidden)]
     Life { node: String, news: NodeNews },
     /// A new group begins at this level, without waiting for its voters that have not started yet.
-    #[doc(hidden)]
     Found { level: u16 },
     /// [`Self::Plan`], while the leader of `term` knows these orders to be under way, and no others.
-    #[doc(hidden)]
     Overtake { transition: u64, utc_offset: i32, term: u64, under_way: Vec<Running> },
     /// Take a step in the replacement of the cluster's authority.
-    #[doc(hidden)]
     Rotation { step: RotationStep },
     /// Give the change with this log index a message, for the history.
-    #[doc(hidden)]
     Annotate { index: u64, message: String },
 }
 
-/// A step of a [rotation](super::nodes::rotation).
-#[doc(hidden)]
+/// A step of a [rotation](super::rotation).
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum RotationStep {
     /// An operator wants a new authority.
@@ -254,7 +248,6 @@ pub enum RotationStep {
 }
 
 /// A process that shows and checks certificates.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Party {
     Controller(ControllerId),
@@ -263,7 +256,6 @@ pub enum Party {
 }
 
 /// An order that is under way while a plan is made.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Running {
     pub key: OrderKey,
@@ -272,7 +264,6 @@ pub struct Running {
 }
 
 /// The news of [`Command::Life`]. Silence and fencings have older commands.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum NodeNews {
     /// The node's executor asks to take part.
@@ -400,7 +391,6 @@ impl Command {
     }
 
     /// Whether the command makes a plan.
-    #[doc(hidden)]
     pub fn is_plan(&self) -> bool {
         matches!(self, Self::Plan { .. } | Self::Overtake { .. })
     }

@@ -1,15 +1,27 @@
-//! The replicated state's part in fencing: devices, requests, results, causes and loops.
+//! Fencing: devices, requests, results, causes and loops.
 
-mod access;
+pub(super) mod access;
 pub mod cause;
 pub(crate) mod devices;
 pub mod loops;
-mod receivers;
 pub mod records;
 pub mod requests;
-mod results;
 pub mod self_fencing;
-pub(super) mod senders;
 pub(super) mod shared_disks;
-pub(super) mod shut_out;
 pub(crate) mod topology;
+
+use std::collections::BTreeMap;
+
+use self::loops::FencingLoops;
+use self::records::Fencings;
+use self::requests::RequestResults;
+
+/// The fencings that were requested, tried and carried out.
+#[derive(Default)]
+pub(crate) struct Fencing {
+    /// Consecutive failures, by node.
+    pub(super) failures: BTreeMap<String, u32>,
+    pub(super) history: Fencings,
+    pub(super) loops: FencingLoops,
+    pub(super) request_results: RequestResults,
+}

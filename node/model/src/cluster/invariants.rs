@@ -7,12 +7,12 @@ use super::{Cluster, status};
 impl Cluster {
     /// A violated invariant, if there is one.
     pub fn contradiction(&self) -> Option<&'static str> {
-        let number = self.transition.as_ref().map(|transition| transition.number);
-        let previous = self.previous.as_ref().map(|transition| transition.number);
+        let number = self.plans.transition.as_ref().map(|transition| transition.number);
+        let previous = self.plans.previous.as_ref().map(|transition| transition.number);
         let is_aborted = |transition: &super::Transition| transition.aborted.is_some();
         let rules = [
             (
-                number.is_none_or(|number| number == self.planned),
+                number.is_none_or(|number| number == self.plans.planned),
                 "the plan in force is the last one that was made",
             ),
             (
@@ -20,19 +20,20 @@ impl Cluster {
                 "the plan before it is older",
             ),
             (
-                self.wanted.is_some() || !self.transition.as_ref().is_some_and(is_aborted),
+                self.plans.wanted.is_some()
+                    || !self.plans.transition.as_ref().is_some_and(is_aborted),
                 "an abandoned plan is followed by another one",
             ),
             (
-                self.fencing_failures.values().all(|failures| *failures > 0),
+                self.fencing.failures.values().all(|failures| *failures > 0),
                 "only fencing that failed is counted as failed",
             ),
             (
-                self.configured || self.transition.is_none(),
+                self.cib.is_configured || self.plans.transition.is_none(),
                 "nothing is planned before there is a configuration",
             ),
             (
-                !self.has_lives() || self.nodes.keys().eq(self.lives.keys()),
+                !self.cib.has_lives() || self.nodes.records.keys().eq(self.nodes.lives.keys()),
                 "each node with a record has a life",
             ),
             (self.shows_lives(), "records and the CIB show the life of each node"),
@@ -43,14 +44,15 @@ impl Cluster {
     fn shows_lives(&self) -> bool {
         let cib = &self.cib;
         let is_shown = |(node, state)| {
-            let life = self.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
+            let life =
+                self.nodes.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
             life.is_none_or(|life| {
-                (life.phase.is_open() || self.is_distrusted(node))
+                (life.phase.is_open() || self.nodes.is_distrusted(node))
                     == (cib.attr(state, "expected") == Some("member"))
                     && (life.phase != Phase::Up || status::is_member(cib, state))
             })
         };
-        let mut records = self.nodes.values().zip(self.lives.values());
+        let mut records = self.nodes.records.values().zip(self.nodes.lives.values());
         records.all(|(record, life)| {
             (record.online, record.incarnation) == (life.phase == Phase::Up, life.tenant.process)
         }) && status::states(cib).all(is_shown)

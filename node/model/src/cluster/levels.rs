@@ -1,6 +1,5 @@
 //! The levels of a group, which let controllers of different versions work together.
 
-pub(super) mod additions;
 pub mod feature;
 mod level_7;
 pub(super) mod released;

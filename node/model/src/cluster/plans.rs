@@ -3,23 +3,179 @@
 pub mod action;
 pub mod agreement;
 pub(super) mod carried;
-mod corrections;
-mod deletions;
+pub(super) mod deletions;
 pub(super) mod dependence;
 pub(crate) mod follow_up;
-pub(crate) mod former_relatives;
 pub mod history;
 pub(crate) mod kind;
-pub(crate) mod obstacles;
-pub(super) mod pending;
-mod planning;
 pub mod policy;
-#[doc(hidden)]
 pub mod prospects;
-mod recording;
 mod restarted_primaries;
-pub(super) mod results;
-pub mod running;
 pub mod transition;
-mod unanswered;
 mod urgency;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::parse::Rewriter;
+use lockstep_engine::time::Timestamp;
+
+use self::action::{is_on, is_start, is_switching_off, is_unfencing, resource};
+use self::agreement::Agreement;
+use self::history::{Endings, History, Record};
+use self::kind::{Kind, Then};
+use self::transition::{Progress, Transition};
+use super::cib::Cib;
+use super::levels::feature::Feature;
+use super::levels::versions::Earlier;
+use crate::orders::{OrderKey, Report, ResultCode};
+
+/// The latest plans, and the inputs of earlier ones.
+#[derive(Default)]
+pub(crate) struct Plans {
+    /// The latest plan with its progress. Snapshots lack its graph, which is computed again.
+    pub(super) transition: Option<Transition>,
+    /// The plan before it, whose results may still arrive.
+    pub(super) previous: Option<Transition>,
+    /// Number of plans so far, which is also the number of the latest.
+    pub(super) planned: u64,
+    /// The reason for a new plan, if one is due.
+    pub(super) wanted: Option<String>,
+    pub(super) agreement: Agreement,
+    pub(super) history: History,
+    pub(super) endings: Endings,
+    /// The levels at which earlier plans were decided.
+    pub(super) earlier: Earlier,
+    /// Writes the inputs of plans. Snapshots lack it.
+    pub(super) inputs: Rewriter,
+}
+
+impl Plans {
+    pub(super) fn time_of_plan(&self) -> Timestamp {
+        self.transition.as_ref().map_or(Timestamp::utc(0), |plan| plan.now)
+    }
+
+    /// Whether the latest plan has a node fenced, and that is not done.
+    pub(super) fn is_to_be_fenced(&self, node: &str) -> bool {
+        self.to_be_fenced().any(|target| target == node)
+    }
+
+    /// The nodes that [are to be fenced](Self::is_to_be_fenced).
+    pub(super) fn to_be_fenced(&self) -> impl Iterator<Item = &str> {
+        let open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        let fencings = open.map(|(_, action)| action).filter(|action| is_switching_off(action));
+        fencings.filter_map(|action| Some(action.node.as_ref()?.name.as_str()))
+    }
+
+    /// Whether the present plan shut this node down, so that it expects the node to leave.
+    pub(super) fn leaves_as_planned(&self, node: &str) -> bool {
+        let Some(transition) = self.transition.as_ref().filter(|t| t.aborted.is_none()) else {
+            return false;
+        };
+        let synapses = (0u32..).zip(&transition.graph.synapses);
+        let mut leaving = synapses.filter(|(_, synapse)| {
+            let on = synapse.action.node.as_ref().map(|on| on.name.as_str());
+            synapse.action.to_task() == Task::Shutdown && on == Some(node)
+        });
+        leaving.any(|(at, _)| transition.progress(at) == transition::Progress::Done)
+    }
+
+    /// The synapse and action of an order of the present transition that has no result yet.
+    pub(super) fn awaited(&self, key: OrderKey) -> Option<(u32, GraphAction)> {
+        let transition = self.transition.as_ref()?;
+        let synapse = transition.find(key).filter(|synapse| transition.is_open(*synapse))?;
+        Some((synapse, transition.action(synapse).clone()))
+    }
+
+    pub(super) fn is_to_start(&self, name: &str) -> bool {
+        let mut open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        open.any(|(_, it)| {
+            (it.kind, it.to_task(), resource(it))
+                == (GraphActionKind::Resource, Task::Start, Some(name))
+        })
+    }
+
+    pub(super) fn plan_acts_on(&self, resource: &str) -> bool {
+        let running = self.transition.iter().filter(|transition| !transition.is_over());
+        let synapses = running.flat_map(|transition| &transition.graph.synapses);
+        synapses.filter_map(|synapse| synapse.action.primitive.as_ref()).any(|it| it.id == resource)
+    }
+
+    /// Whether the next plan could take an order along: the two latest plans know its action.
+    pub(crate) fn can_carry(&self, order: OrderKey) -> bool {
+        self.transition.iter().chain(&self.previous).any(|plan| plan.find(order).is_some())
+    }
+
+    /// Ends the present plan, and saves the input of its successor.
+    pub(super) fn retire_plan(&mut self, cib: &Cib, successor: Record) {
+        if let Some(transition) = &self.transition {
+            self.endings.note(transition, cib.time);
+        }
+        let drops_routine = cib.has(Feature::DropsRoutinePlans);
+        let is_routine = |plan| drops_routine && self.endings.is_routine(plan);
+        self.history.add_record(successor, is_routine);
+        self.endings.keep_saved(&self.history);
+        self.previous = self.transition.take();
+    }
+
+    /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,
+    /// unless there was another result before.
+    pub(super) fn is_outdated_unfencing(&self, cib: &Cib, report: &Report) -> bool {
+        let mut plans = self.transition.iter().chain(&self.previous);
+        let place = plans.find_map(|plan| Some((plan, plan.find(report.key)?)));
+        cib.has_lives()
+            && place.is_some_and(|(plan, synapse)| {
+                let is_old_failure =
+                    plan.number < self.planned && report.outcome.code != ResultCode::OK;
+                is_unfencing(plan.action(synapse))
+                    && (plan.progress(synapse) != Progress::Waiting || is_old_failure)
+            })
+    }
+
+    /// Asks for another plan, if one has to follow this action.
+    pub(super) fn plan_after(&mut self, cib: &Cib, action: &GraphAction) {
+        if cib.judges_by_kind() && Kind::of(action).row().success == Then::PlanAfterwards {
+            self.wanted.get_or_insert_with(|| format!("{} has changed the status", action.key));
+        }
+    }
+
+    /// Whether the plan is going to start a resource whose history this action has erased. Its agent has changed, and
+    /// a probe has to come first: a start by a misspelt agent would ban the resource from its node.
+    pub(super) fn would_start_unprobed(&self, cib: &Cib, action: &GraphAction) -> bool {
+        cib.judges_by_kind() && Kind::of(action) == Kind::Delete && self.would_start(action)
+    }
+
+    /// Whether the plan has a start of an action's resource.
+    pub(super) fn would_start(&self, action: &GraphAction) -> bool {
+        let starts = |other: &GraphAction| {
+            Kind::of(other) == Kind::Start && resource(other) == resource(action)
+        };
+        self.transition
+            .as_ref()
+            .is_some_and(|plan| plan.graph.synapses.iter().any(|at| starts(&at.action)))
+    }
+
+    /// The actions of the plan that send a resource to a node, and have not ended. A leader that knew more may have
+    /// ordered any of them.
+    pub(super) fn being_sent_to(&self, node: &str) -> impl Iterator<Item = &GraphAction> {
+        let open = self.transition.iter().flat_map(|plan| plan.open_actions());
+        let actions = open.map(|(_, action)| action);
+        actions.filter(move |action| action::migration_target(action) == Some(node))
+    }
+
+    /// The starts that were ordered, or are about to be, and whose results the log lacks.
+    pub(super) fn open_starts(&self) -> impl Iterator<Item = &GraphAction> {
+        let plan = self.transition.iter();
+        let open = plan.flat_map(|plan| plan.ready().map(|synapse| plan.action(synapse)));
+        open.filter(|action| is_start(action))
+    }
+
+    /// The incomplete fencing of a node in the present transition.
+    pub(super) fn fencing_of(&self, node: &str) -> Option<u32> {
+        let found = self.transition.as_ref()?.open_actions().find(|(_, action)| {
+            action.kind == GraphActionKind::Cluster
+                && action.to_task() == Task::Fence
+                && is_on(action, node)
+        });
+        found.map(|(at, _)| at)
+    }
+}

@@ -13,10 +13,12 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, Lifetime, VERSION};
 use super::event::What;
+use super::nodes::NodeRecord;
 use super::plans::action::is_on_connection;
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::Transition;
-use super::{Cluster, NodeRecord, Refusal, status};
+use super::refusal::Refusal;
+use super::{Cluster, status};
 use crate::orders::{OrderKey, Outcome, Report};
 
 /// Plans are numbered from here, so that they count as later than those in the CIB's histories.
@@ -29,21 +31,17 @@ pub fn carry_out(
     at: i64,
     policy: Arc<dyn Policy>,
 ) -> Result<Vec<What>, Refusal> {
-    let mut cluster = Cluster {
-        cib: cib.clone(),
-        configured: true,
-        clock: at,
-        ..Cluster::new("sandbox", 1, policy).founded_at(VERSION)
-    };
+    let mut cluster = Cluster::new("sandbox", 1, policy).founded_at(VERSION);
+    (cluster.cib.xml, cluster.cib.is_configured, cluster.cib.time) = (cib.clone(), true, at);
     if matches!(command, Command::Cleanup { .. }) {
         // It spares the histories of lost nodes.
         let states = status::states(cib).map(|(node, state)| (node, status::is_member(cib, state)));
-        cluster.nodes = records(cib, states);
+        cluster.nodes.records = records(cib, states);
         cluster.derive_lives();
     }
     let mut news = Vec::new();
     cluster.carry_out(command, &mut news)?;
-    *cib = cluster.cib;
+    *cib = cluster.cib.xml;
     Ok(news)
 }
 
@@ -70,15 +68,12 @@ impl Sandbox {
         voters: usize,
         policy: Arc<dyn Policy>,
     ) -> Self {
-        let mut cluster = Cluster {
-            nodes: records(&cib, nodes),
-            cib,
-            configured: true,
-            planned: FIRST_PLAN,
-            wanted: Some("the sandbox is new".to_owned()),
-            ..Cluster::new("sandbox", voters, policy).founded_at(VERSION)
-        };
-        cluster.find_remote_nodes();
+        let mut cluster = Cluster::new("sandbox", voters, policy).founded_at(VERSION);
+        cluster.nodes.records = records(&cib, nodes);
+        (cluster.cib.xml, cluster.cib.is_configured) = (cib, true);
+        cluster.plans.planned = FIRST_PLAN;
+        cluster.plans.wanted = Some("the sandbox is new".to_owned());
+        cluster.nodes.find_remote_nodes(&mut cluster.cib);
         cluster.derive_lives();
         cluster.note_watchdogs();
         Self(cluster)
@@ -87,17 +82,15 @@ impl Sandbox {
     /// A copy without the plan in force.
     pub fn fork(&self) -> Self {
         let Self(from) = self;
-        let mut cluster = Cluster {
-            nodes: from.nodes.clone(),
-            lives: from.lives.clone(),
-            cib: from.cib.clone(),
-            configured: true,
-            clock: from.clock,
-            planned: from.planned,
-            wanted: from.wanted.clone(),
-            ..Cluster::new(&from.name, from.voters, from.policy.clone()).founded_at(VERSION)
-        };
-        cluster.derived.remote_nodes.clone_from(&from.derived.remote_nodes);
+        let mut cluster =
+            Cluster::new(&from.name, from.voters, from.cib.policy.clone()).founded_at(VERSION);
+        cluster.cib.xml = from.cib.xml.clone();
+        (cluster.cib.is_configured, cluster.cib.time) = (true, from.cib.time);
+        cluster.nodes.records.clone_from(&from.nodes.records);
+        cluster.nodes.lives.clone_from(&from.nodes.lives);
+        cluster.nodes.remote.clone_from(&from.nodes.remote);
+        cluster.plans.planned = from.plans.planned;
+        cluster.plans.wanted.clone_from(&from.plans.wanted);
         Self(cluster)
     }
 
@@ -106,16 +99,15 @@ impl Sandbox {
     }
 
     pub fn is_online(&self, node: &str) -> bool {
-        self.0.nodes.get(node).is_some_and(|record| record.online)
+        self.0.nodes.records.get(node).is_some_and(|record| record.online)
     }
 
     /// Sets the time of what follows, in seconds since the epoch.
     pub fn set_clock(&mut self, seconds: i64) {
-        self.0.clock = seconds;
+        self.0.cib.time = seconds;
     }
 
     /// The input of the next plan.
-    #[doc(hidden)]
     pub fn next_input(&mut self, now: Timestamp) -> &Document {
         self.0.avoid_sick_nodes(now);
         &self.0.cib
@@ -129,22 +121,22 @@ impl Sandbox {
     /// Puts a plan in force.
     pub fn begin(&mut self, graph: Graph, now: Timestamp) {
         let Self(cluster) = self;
-        cluster.planned += 1;
-        cluster.wanted = None;
-        cluster.transition =
-            Some(Transition::new(cluster.planned, 0, now, graph, Digest::default()));
+        cluster.plans.planned += 1;
+        cluster.plans.wanted = None;
+        cluster.plans.transition =
+            Some(Transition::new(cluster.plans.planned, 0, now, graph, Digest::default()));
         cluster.advance(&mut Vec::new());
     }
 
     /// Ends an action of the plan in force.
     pub fn end(&mut self, synapse: u32, outcome: Outcome) {
-        let Some(transition) = &self.0.transition else {
+        let Some(transition) = &self.0.plans.transition else {
             return;
         };
         let action = transition.action(synapse).clone();
         let key = OrderKey { transition: transition.number, action: action.id };
         let node = action.node.as_ref().map_or("", |node| &node.name);
-        let outcome = Outcome { began_at: self.0.clock, ..outcome };
+        let outcome = Outcome { began_at: self.0.cib.time, ..outcome };
         if is_on_connection(&action) {
             return self.apply(Command::Connection { key, outcome });
         }
@@ -160,7 +152,6 @@ impl Sandbox {
         let _ = self.try_to_configure(new);
     }
 
-    #[doc(hidden)]
     pub fn try_to_configure(&mut self, new: &Document) -> Result<(), Refusal> {
         let command = Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() };
         self.0.carry_out(command, &mut Vec::new())
@@ -194,7 +185,7 @@ impl Sandbox {
         let incarnation = self.incarnation(node);
         self.apply(Command::NodeLost { node: node.to_owned(), incarnation, clean });
         // The engine fences the leader's node last. But the leader that makes the next plan is a survivor.
-        let Cluster { cib, nodes, .. } = &mut self.0;
+        let (cib, nodes) = (&mut self.0.cib.xml, &self.0.nodes.records);
         let root = cib.root();
         let has_led =
             nodes.get(node).is_some_and(|lost| cib.attr(root, "dc-uuid") == Some(&lost.id));
@@ -226,18 +217,18 @@ impl Sandbox {
     pub fn observe(&mut self, node: &str, resource: &str, interval_ms: u64, outcome: Outcome) {
         let report = Report {
             sequence: 0,
-            key: OrderKey { transition: self.0.planned, action: 0 },
+            key: OrderKey { transition: self.0.plans.planned, action: 0 },
             repeated: true,
             resource: resource.to_owned(),
             task: "monitor".to_owned(),
             interval_ms,
-            outcome: Outcome { began_at: self.0.clock, ..outcome },
+            outcome: Outcome { began_at: self.0.cib.time, ..outcome },
         };
         self.0.observe(node, &report, &mut Vec::new());
     }
 
     fn incarnation(&self, node: &str) -> u64 {
-        self.0.nodes.get(node).map_or(0, |record| record.incarnation)
+        self.0.nodes.records.get(node).map_or(0, |record| record.incarnation)
     }
 
     fn apply(&mut self, command: Command) {

@@ -9,6 +9,9 @@
 //! The saved inputs share most of their text in memory, and take many times as much space in a snapshot. So a controller
 //! streams those bytes through the compression, in both directions.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::Arc;
@@ -21,32 +24,41 @@ use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 
-use super::changelog::Messages;
+use super::changelog::{Changelog, Messages};
+use super::cib::Cib;
+use super::claims::Claims;
+use super::fencing::Fencing;
+use super::fencing::loops::FencingLoops;
 use super::fencing::records::Fencings;
-use super::fencing::senders::Senders;
+use super::fencing::requests::RequestResults;
 use super::ledger::Ledger;
-use super::levels::additions::Additions;
 use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
+use super::migrations::Migrations;
+use super::migrations::arrivals::Arrivals;
+use super::migrations::inquiries::Inquiries;
+use super::migrations::senders::Senders;
 use super::nodes::journals::LatestServices;
 use super::nodes::old_log::LogAge;
-use super::nodes::rotation::Rotation;
+use super::nodes::removal::Removal;
+use super::nodes::{NodeRecord, Nodes};
+use super::plans::Plans;
 use super::plans::agreement::Agreement;
 use super::plans::carried::Carried;
 use super::plans::dependence::Input;
 use super::plans::history::{Endings, History, Record};
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::{Progress, Transition};
-use super::probes::whereabouts::Inquiries;
+use super::rollout::Rollout;
+use super::rotation::Rotation;
 use super::tickets::Holders;
-use super::{Cluster, Derived, Leadership, NodeRecord};
-
-#[cfg(test)]
-mod tests;
+use super::{Cluster, Leadership, uuid_of};
 
 /// The latest layout that this program knows.
-pub(super) const NEWEST: u16 = 9;
+const NEWEST: u16 = 9;
+
 const COMPRESSED: u16 = 6;
+
 /// The oldest supported layout. Earlier ones were never released.
 const OLDEST: u16 = 4;
 
@@ -75,6 +87,17 @@ struct Snapshot {
 
 /// Layout 9. Layouts 8, 7, 5 and 4, which are still written for older members, each lack one more part at the end.
 type Newest = (Snapshot, Earlier, Additions, OfLevel6, OfLevel7);
+
+/// What level 5 adds. Below that level it has to keep its default value, because older layouts would lose it.
+#[derive(Debug, Default, PartialEq, Encode, Decode)]
+struct Additions {
+    fencing_loops: FencingLoops,
+    arrivals: Arrivals,
+    request_results: RequestResults,
+    removals: BTreeMap<String, Removal>,
+    changelog: Changelog,
+    rollout: Rollout,
+}
 
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
@@ -109,7 +132,6 @@ pub enum SnapshotError {
 }
 
 /// A copy of the state, which another thread can encode.
-#[doc(hidden)]
 pub struct Frozen {
     layout: u16,
     parts: Newest,
@@ -237,43 +259,52 @@ impl Cluster {
     }
 
     /// Copies the state for a snapshot.
-    #[doc(hidden)]
     pub fn freeze(&self) -> Frozen {
         // Names every field, so that a new one cannot be forgotten here.
         let Self {
             name,
             voters,
-            cib,
-            configured,
-            clock,
             index,
             leadership,
+            versions,
+            cib,
+            plans,
             nodes,
+            migrations,
+            fencing,
+            claims,
+            changelog,
+            messages,
+            rollout,
+            rotation,
+            ticket_holders,
+            diverged_from_snapshot: _,
+        } = self;
+        let Cib { xml, is_configured, time, level: _, uuid: _, policy: _ } = cib;
+        let Plans {
             transition,
             previous,
             planned,
             wanted,
-            fencing_failures,
-            fencings,
             agreement,
             history,
             endings,
-            versions,
             earlier,
-            joined_after,
-            additions,
+            inputs: _,
+        } = plans;
+        let Nodes {
+            records,
             lives,
-            rotation,
-            inquiries,
-            senders,
+            joined_after,
             latest_services,
-            ticket_holders,
-            ledger,
             log_age,
-            messages,
-            derived: _,
-            policy: _,
-        } = self;
+            removals,
+            remote: _,
+            machines: _,
+        } = nodes;
+        let Migrations { arrivals, senders, inquiries } = migrations;
+        let Fencing { failures, history: fencings, loops, request_results } = fencing;
+        let Claims { ledger, backlog: _ } = claims;
         let saved = |transition: &Transition| SavedTransition {
             number: transition.number,
             digest: transition.digest,
@@ -284,22 +315,30 @@ impl Cluster {
             name: name.clone(),
             voters: u32::try_from(*voters).unwrap_or(u32::MAX),
             index: *index,
-            clock: *clock,
-            cib: cib.to_xml(),
-            configured: *configured,
+            clock: *time,
+            cib: xml.to_xml(),
+            configured: *is_configured,
             leadership: *leadership,
-            nodes: nodes.clone(),
+            nodes: records.clone(),
             transition: transition.as_ref().map(saved),
             previous: previous.as_ref().map(saved),
             planned: *planned,
             wanted: wanted.clone(),
-            fencing_failures: fencing_failures.clone(),
+            fencing_failures: failures.clone(),
             agreement: agreement.clone(),
             history: history.clone(),
             endings: endings.clone(),
             fencings: fencings.clone(),
             versions: versions.clone(),
             joined_after: joined_after.clone(),
+        };
+        let additions = Additions {
+            fencing_loops: loops.clone(),
+            arrivals: arrivals.clone(),
+            request_results: request_results.clone(),
+            removals: removals.clone(),
+            changelog: changelog.clone(),
+            rollout: rollout.clone(),
         };
         let carried = [transition, previous]
             .map(|plan| plan.as_ref().map(Transition::carried).unwrap_or_default().to_vec());
@@ -313,7 +352,7 @@ impl Cluster {
             ticket_holders.clone(),
         );
         let of_level_7 = (ledger.clone(), log_age.clone(), messages.clone());
-        let parts = (snapshot, earlier.clone(), additions.clone(), of_level_6, of_level_7);
+        let parts = (snapshot, earlier.clone(), additions, of_level_6, of_level_7);
         Frozen { layout: versions.layout(), parts }
     }
 
@@ -337,44 +376,57 @@ impl Cluster {
         if snapshot.name != name {
             return Err(SnapshotError::OfAnother(snapshot.name));
         }
+        let Additions { fencing_loops, arrivals, request_results, removals, changelog, rollout } =
+            additions;
         let mut cluster = Self {
+            name: snapshot.name,
             voters: snapshot.voters as usize,
-            cib: parse(&snapshot.cib)?,
-            configured: snapshot.configured,
-            clock: snapshot.clock,
             index: snapshot.index,
             leadership: snapshot.leadership,
-            nodes: snapshot.nodes,
-            transition: None,
-            previous: None,
-            planned: snapshot.planned,
-            wanted: snapshot.wanted,
-            fencing_failures: snapshot.fencing_failures,
-            agreement: snapshot.agreement,
-            history: snapshot.history,
-            endings: snapshot.endings,
-            fencings: snapshot.fencings,
+            cib: Cib {
+                xml: parse(&snapshot.cib)?,
+                is_configured: snapshot.configured,
+                time: snapshot.clock,
+                ..Cib::new(uuid_of(name), snapshot.versions.level(), policy)
+            },
             versions: snapshot.versions,
-            joined_after: snapshot.joined_after,
-            lives,
-            rotation,
-            inquiries,
-            senders,
-            latest_services,
-            ticket_holders,
-            ledger,
-            log_age,
+            plans: Plans {
+                planned: snapshot.planned,
+                wanted: snapshot.wanted,
+                agreement: snapshot.agreement,
+                history: snapshot.history,
+                endings: snapshot.endings,
+                earlier,
+                ..Plans::default()
+            },
+            nodes: Nodes {
+                records: snapshot.nodes,
+                lives,
+                joined_after: snapshot.joined_after,
+                latest_services,
+                log_age,
+                removals,
+                ..Nodes::default()
+            },
+            migrations: Migrations { arrivals, senders, inquiries },
+            fencing: Fencing {
+                failures: snapshot.fencing_failures,
+                history: snapshot.fencings,
+                loops: fencing_loops,
+                request_results,
+            },
+            claims: Claims { ledger, ..Claims::default() },
+            changelog,
             messages,
-            earlier,
-            additions,
-            derived: Derived::new(name),
-            name: snapshot.name,
-            policy,
+            rollout,
+            rotation,
+            ticket_holders,
+            diverged_from_snapshot: false,
         };
-        cluster.derived.remote_nodes = cluster.remote_nodes_in_force();
-        cluster.derived.machines = cluster.find_machines();
-        cluster.previous = cluster.recompute(snapshot.previous, carried_before)?;
-        cluster.transition = cluster.recompute(snapshot.transition, carried)?;
+        cluster.nodes.remote = cluster.cib.remote_nodes_in_force();
+        cluster.nodes.machines = cluster.nodes.find_machines(&cluster.cib);
+        cluster.plans.previous = cluster.recompute(snapshot.previous, carried_before)?;
+        cluster.plans.transition = cluster.recompute(snapshot.transition, carried)?;
         Ok(cluster)
     }
 
@@ -385,23 +437,23 @@ impl Cluster {
         carried: Vec<Carried>,
     ) -> Result<Option<Transition>, SnapshotError> {
         let Some(saved) = saved else { return Ok(None) };
-        let Some(plan) = self.history.record(saved.number).map(Record::joined) else {
+        let Some(plan) = self.plans.history.record(saved.number).map(Record::joined) else {
             return Err(malformed(format!("the input of plan {} is missing", saved.number)));
         };
         let cib = parse(&plan.cib)?;
         let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
-        let level = self.earlier.level_of(saved.number, self.versions.level());
-        let planned = self.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
+        let level = self.plans.earlier.level_of(saved.number, self.cib.level);
+        let planned = self.cib.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
         if !Carried::are_complete(&carried) {
             return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
         }
-        let input = Input { cib: &cib, now, level, policy: &*self.policy };
+        let input = Input { cib: &cib, now, level, policy: &*self.cib.policy };
         let mut transition =
             Transition::of_plan(saved.number, plan.index, now, planned, Some(input), carried)
                 .at_level(level);
         let same =
             transition.digest == saved.digest && transition.restore_progress(&saved.progress);
-        self.derived.diverged_from_snapshot |= !same;
+        self.diverged_from_snapshot |= !same;
         if let Some(reason) = saved.aborted {
             transition.abort(reason);
         }

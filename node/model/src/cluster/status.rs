@@ -21,13 +21,11 @@ use lockstep_engine::parse::{Document, Limits};
 use super::command::Epoch;
 pub use lockstep_engine::places::child_or_new;
 
+pub use configured::{base_name, spelled, spelled_among};
+pub(super) use configured::{configured_primitives, ensure_remote_node, listed, owned_names};
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
-pub(super) use configured::{ensure_remote_node, listed};
-pub use configured::{spelled, spelled_among};
 pub(super) use digests::{Digests, restart_parameters};
-#[doc(hidden)]
 pub use history::failed_stops;
-#[doc(hidden)]
 pub use history::suspects;
 pub(super) use history::{
     Entry, agent_of, entries, failed_at, final_failure, histories, history_or_trace, is_role_known,
@@ -35,7 +33,6 @@ pub(super) use history::{
 };
 pub use history::{forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
-#[doc(hidden)]
 pub use node::{Offline, has_connection, is_unseen, unlist};
 pub(super) use node::{
     connection_begins, connection_ends, doubt_departure, end_membership, expect_again, forget_node,
@@ -46,7 +43,7 @@ pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
-pub(super) use presence::{ABSENT, FailedStop, Presence};
+pub(super) use presence::{ABSENT, FailedStop, Presence, erase_entries, may_run};
 pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;
 

@@ -4,6 +4,9 @@
 //! grant back with the site. So a grant only lasts while some node has held it without a break, as it does in the memory
 //! of Pacemaker's nodes.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::Role;
@@ -19,9 +22,6 @@ use super::event::What;
 use super::plans::policy::guarded;
 use super::{Cluster, status};
 use crate::edit::is_true;
-
-#[cfg(test)]
-mod tests;
 
 /// For each granted ticket, the nodes that were online at its grant or at the latest plan, and have not restarted since.
 pub(super) type Holders = BTreeMap<String, BTreeSet<String>>;
@@ -39,11 +39,11 @@ pub struct Ticketless {
 impl Cluster {
     /// Makes the online members the holders of a ticket.
     pub(super) fn hand_out_ticket(&mut self, ticket: &str) {
-        let members = self.online_members();
+        let members = self.nodes.online_members();
         if members.is_empty() {
             // The first nodes that join get it.
             self.ticket_holders.remove(ticket);
-        } else if self.has_lives() {
+        } else if self.cib.has_lives() {
             self.ticket_holders.insert(ticket.to_owned(), members);
         }
     }
@@ -63,7 +63,7 @@ impl Cluster {
             BTreeSet::from_iter(granted.filter_map(|it| self.cib.id(it)).map(str::to_owned));
         self.ticket_holders.retain(|ticket, _| granted.contains(ticket));
         for ticket in granted {
-            let members = self.online_members();
+            let members = self.nodes.online_members();
             if members.is_empty() {
                 return;
             }
@@ -71,18 +71,17 @@ impl Cluster {
             {
                 self.ticket_holders.insert(ticket, members);
             } else {
-                status::ticket::change(&mut self.cib, &ticket, &TicketChange::Revoke, self.clock);
-                status::bump(&mut self.cib, "num_updates");
+                status::ticket::change(
+                    &mut self.cib.xml,
+                    &ticket,
+                    &TicketChange::Revoke,
+                    self.cib.time,
+                );
+                status::bump(&mut self.cib.xml, "num_updates");
                 let change = "is revoked, because this site has been down".to_owned();
                 news.push(What::Ticket { ticket, change });
             }
         }
-    }
-
-    fn online_members(&self) -> BTreeSet<String> {
-        let online =
-            self.nodes.iter().filter(|(node, record)| record.online && !self.is_remote(node));
-        online.map(|(node, _)| node.clone()).collect()
     }
 }
 

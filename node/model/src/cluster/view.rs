@@ -14,11 +14,9 @@ use lockstep_engine::value::boolean;
 use super::plans::policy::guarded;
 use crate::edit;
 
-#[doc(hidden)]
 pub mod left_behind;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod unstoppable;
 
 /// The role of a resource on a node.
@@ -84,12 +82,10 @@ pub struct Node {
     pub online: bool,
     /// Additional states: `unclean`, `pending`, `standby`, `maintenance`.
     pub states: Vec<&'static str>,
-    #[doc(hidden)]
     pub capacities: Vec<Capacity>,
 }
 
 /// A utilization attribute of a node.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Capacity {
     pub name: String,
@@ -130,14 +126,17 @@ type Options<'s> = BTreeMap<&'s str, (bool, bool)>;
 
 /// Takes the engine's word, because an option can come from a parent, a template, a rule or the defaults.
 fn options(state: &State) -> Options<'_> {
-    let primitives = state.resources.iter().filter(|it| it.agent().is_some() && !it.removed);
-    let described = primitives.map(|resource| {
+    let primitives = || state.resources.iter().filter(|it| it.agent().is_some());
+    // With `clone-max=0`, the engine only has a removed instance.
+    let without_instances = primitives().filter(|it| it.removed && it.parent.is_some());
+    let without_instances = without_instances.map(|it| (it.config_id.as_str(), (true, false)));
+    let described = primitives().filter(|it| !it.removed).map(|resource| {
         let option = |name| resource.meta_text.get(name);
         let disabled = option("target-role").is_some_and(|it| it.eq_ignore_ascii_case("stopped"));
         let unmanaged = option("is-managed").is_some_and(|it| boolean(it) == Some(false));
         (resource.config_id.as_str(), (disabled, unmanaged))
     });
-    described.collect()
+    without_instances.chain(described).collect()
 }
 
 /// All nodes, by name.

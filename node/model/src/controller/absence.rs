@@ -187,7 +187,6 @@ impl Controller {
     }
 
     /// Whether a machine's controller answers, so that the machine is certainly not off.
-    #[doc(hidden)]
     pub fn is_answering(&self, node: &str) -> bool {
         self.answering.contains(node)
     }

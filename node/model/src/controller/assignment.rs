@@ -69,7 +69,7 @@ fn arrival(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> 
     {
         return None;
     }
-    let sent = cluster.sent_as(executor_of(action)?, &action.primitive.as_ref()?.id)?;
+    let sent = cluster.migrations.sent_as(executor_of(action)?, &action.primitive.as_ref()?.id)?;
     Some((SENT_AS.to_owned(), sent.to_owned()))
 }
 

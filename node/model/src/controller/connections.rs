@@ -107,7 +107,7 @@ impl Controller {
         let is_marked =
             |node: &&String| attributes::transient(cluster.cib(), node, LEAVING).is_some();
         let earlier = std::mem::take(&mut leading.leaving_ms);
-        for node in cluster.remote_names().filter(is_marked) {
+        for node in cluster.nodes.remote_names().filter(is_marked) {
             let mut since_ms = earlier.get(node).copied().unwrap_or(now.monotonic_ms);
             if now.monotonic_ms.saturating_sub(since_ms) >= LEAVES_WITHIN_MS {
                 since_ms = now.monotonic_ms;
@@ -156,10 +156,10 @@ impl Controller {
             Task::Monitor => {
                 let host = action.node.as_ref().filter(|_| is_there);
                 Some(outcome_of(
-                    host.is_some_and(|it| self.cluster.holds_connection(&it.name, node)),
+                    host.is_some_and(|it| self.cluster.cib.holds_connection(&it.name, node)),
                 ))
             }
-            Task::Stop if self.cluster.abandons_services(action) => None,
+            Task::Stop if self.cluster.occupancy().abandons_services(action) => None,
             // The remote executor continues, whichever node holds the connection.
             Task::Stop | Task::MigrateTo | Task::Reload | Task::ReloadAgent => {
                 Some(outcome_of(true))

@@ -151,7 +151,6 @@ impl Controller {
     }
 
     /// Whether the shell has to replace an executor that has ended within its tenure. A leaving node needs one for its stops.
-    #[doc(hidden)]
     pub fn needs_executor(&self) -> bool {
         self.halt().is_none()
             && self.departure().is_none_or(|next| {
@@ -161,7 +160,6 @@ impl Controller {
     }
 
     /// Whether the shell has to end the executor of a node that has left. A held node gets no orders, not even to leave.
-    #[doc(hidden)]
     pub fn has_to_end_executor(&self) -> bool {
         self.leaving.as_ref().is_some_and(|leaving| self.cluster.is_held(&leaving.node))
     }

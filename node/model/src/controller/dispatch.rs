@@ -25,10 +25,10 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, propose, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::fencing::self_fencing::is_unfencing;
+use crate::cluster::plans::action::is_unfencing;
 use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
-use crate::cluster::plans::obstacles::Obstacle;
 use crate::cluster::plans::transition::Transition;
+use crate::cluster::queries::obstacles::Obstacle;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// What to do with an action that is due.
@@ -145,7 +145,7 @@ impl Dispatch<'_> {
         let action = transition.action(synapse);
         let has_failed = || {
             let place = action.node.as_ref().zip(action.primitive.as_ref());
-            place.is_some_and(|(node, it)| self.cluster.has_failed(&node.name, &it.id))
+            place.is_some_and(|(node, it)| self.cluster.cib.has_failed(&node.name, &it.id))
         };
         let is_pausing = leading.repeats.is_pausing(action, now.monotonic_ms)
             || leading.repeats.spares_service(transition, synapse, now.monotonic_ms)

@@ -76,7 +76,6 @@ impl Restarts {
 
 impl Controller {
     /// The nodes whose executors keep ending.
-    #[doc(hidden)]
     pub fn ending_executors(&self, now: Moment) -> impl Iterator<Item = &str> {
         self.restarts
             .0

@@ -37,7 +37,6 @@ use levels::{Level, cluster_timeout_ms, levels};
 pub(crate) use switches::{Switches, TargetSwitches};
 
 /// The beginning of the reason for a fencing whose devices no node can operate.
-#[doc(hidden)]
 pub const NO_OPERATOR: &str = "no node is left that could fence";
 
 // Programs look for it here.
@@ -149,7 +148,7 @@ fn assign_with(
     let mut levels = Vec::from_iter(levels.iter().map(|level| level.attempts_from(&node)));
     for Attempt { operation, .. } in levels.iter_mut().flatten().filter(|_| wanted == "on") {
         // A device that has cut the node off serves it, whatever its list says now.
-        if cluster.fenced_by(target).any(|device| device == operation.resource) {
+        if cluster.fencing.fenced_by(target).any(|device| device == operation.resource) {
             operation.parameters.retain(|(name, _)| name != "pcmk_host_check");
             operation.parameters.push(("pcmk_host_check".into(), "none".into()));
         }

@@ -55,12 +55,10 @@ pub fn can_switch_off(cluster: &Cluster, survivor: &str, target: &str) -> bool {
 }
 
 /// The words for [`spares_for_maintenance`].
-#[doc(hidden)]
 pub const SPARED: &str = "no machine is fenced in maintenance-mode";
 
 /// Whether half of the voters would wait for the others instead of fencing them. In maintenance, nothing could recover
 /// the services that a fencing ends. But one half is better than none, if both would reset themselves without a quorum.
-#[doc(hidden)]
 pub fn spares_for_maintenance(cluster: &Cluster, now: Timestamp) -> bool {
     is_in_maintenance(cluster.cib(), now) && !resets_without_quorum(cluster)
 }
@@ -69,7 +67,7 @@ pub fn spares_for_maintenance(cluster: &Cluster, now: Timestamp) -> bool {
 pub(super) fn resets_without_quorum(cluster: &Cluster) -> bool {
     let policy = status::option(cluster.cib(), "no-quorum-policy").unwrap_or_default();
     ["fence", "suicide"].iter().any(|word| policy.eq_ignore_ascii_case(word))
-        && cluster.is_fencing_enabled()
+        && cluster.cib.is_fencing_enabled()
 }
 
 /// The first device of the first level in which no device is known to fail. The error has the reason of each level.

@@ -26,7 +26,6 @@ impl Controller {
     }
 
     /// The group's level, if this leader manages no service because that is the level of an early release.
-    #[doc(hidden)]
     pub fn retired_level(&self) -> Option<u16> {
         let versions = self.cluster.versions();
         let level =

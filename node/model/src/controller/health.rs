@@ -6,7 +6,6 @@
 
 mod clocks;
 mod cures;
-#[doc(hidden)]
 pub mod gateways;
 mod losses;
 mod survey;
@@ -452,7 +451,6 @@ impl Controller {
 
     /// The answer to a report, if this controller cannot send its own there. That happens behind a firewall, which
     /// only lets connections out. The answer also has the reports of those that the sender cannot call.
-    #[doc(hidden)]
     pub fn health_in_return(&self, now: Moment, report: &Health) -> Vec<Health> {
         let own = &self.observations.own;
         if report.is_relayed || !own.silent.contains_key(&report.node) {

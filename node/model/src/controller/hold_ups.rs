@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::Controller;
 use super::repeats::recoveries_after;
 use crate::cluster::plans::action::{is_probe, resource};
-use crate::cluster::plans::former_relatives::FormerRelatives;
 use crate::cluster::plans::transition::Transition;
+use crate::cluster::queries::former_relatives::FormerRelatives;
 use crate::orders::OrderKey;
 
 /// Actions that have run for less than this are not worth a mention, in milliseconds.
@@ -26,7 +26,6 @@ pub struct HoldUp {
     pub waiting: Vec<String>,
     /// The resources among them whose start is left to a later plan.
     #[serde(default)]
-    #[doc(hidden)]
     pub withheld: Vec<String>,
     /// Whether a start, a promotion or a fencing waits, or may be about to.
     pub delays_recovery: bool,
@@ -36,7 +35,6 @@ pub struct HoldUp {
 
 impl Controller {
     /// The running actions that other work waits for, the oldest first. Only the leader knows.
-    #[doc(hidden)]
     pub fn hold_ups(&self, now: Moment) -> Vec<HoldUp> {
         let (Some(leading), Some(plan)) = (&self.leading, self.cluster.transition()) else {
             return Vec::new();
@@ -72,7 +70,6 @@ impl Controller {
     }
 
     /// The resources that are only started or promoted after an action of the present plan.
-    #[doc(hidden)]
     pub fn behind(&self, order: OrderKey) -> Vec<String> {
         let Some(plan) = self.cluster.transition() else { return Vec::new() };
         let recoveries = plan.find(order).map(|synapse| recoveries_after(plan, synapse));

@@ -9,7 +9,6 @@ impl Controller {
     }
 
     /// The same without the replicated state, which only the log changes.
-    #[doc(hidden)]
     pub fn own_contradiction(&self) -> Option<&'static str> {
         // There are few namesakes and absent nodes, and this is called very often.
         let has_place =

@@ -28,8 +28,8 @@ use super::repeats::Repeats;
 use super::round::{Cause, Round};
 use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
-use crate::cluster::plans::former_relatives::FormerRelatives;
-use crate::cluster::probes::migrations::{Origins, origins};
+use crate::cluster::migrations::traces::{Origins, origins};
+use crate::cluster::queries::former_relatives::FormerRelatives;
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::orders::tenure::{Progress, Services};
 use crate::orders::{
@@ -421,7 +421,7 @@ impl Controller {
                 (following.services, following.progress) = (Some(services), progress);
                 following.greeting.renew();
                 following.has_forgotten =
-                    self.cluster.has_forgotten(&node, peer.tenant(), progress.reported);
+                    self.cluster.nodes.has_forgotten(&node, peer.tenant(), progress.reported);
             }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}
@@ -727,7 +727,7 @@ fn arrival(cluster: &Cluster, peer: &Peer, following: &Following) -> Option<Comm
     if is_known || cluster.is_removed(node) || peer.tenure.is_some() && services.is_none() {
         return None;
     }
-    let forgotten = following.has_forgotten.then(|| cluster.known_services(node));
+    let forgotten = following.has_forgotten.then(|| cluster.occupancy().known_services(node));
     let services = forgotten.into_iter().chain(services.cloned()).flatten().collect();
     let news = NodeNews::Hello { tenant, acknowledged: *acknowledged, services };
     Some(Command::Life { node: node.clone(), news })

@@ -169,7 +169,7 @@ impl Controller {
         if life.is_some_and(|life| life.tenant.process == peer.executor.incarnation) {
             return Claim::HasJoined;
         }
-        match self.cluster.refusal_of(node, peer.tenant(), false) {
+        match self.cluster.occupancy().refusal_of(node, peer.tenant(), false) {
             None | Some(Refusal::Late) => Claim::MayJoin,
             Some(Refusal::NameIsTaken) => Claim::IsAnotherMachine,
             Some(_) => Claim::IsRefused,

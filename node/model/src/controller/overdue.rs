@@ -66,7 +66,6 @@ impl PlannedRecoveries {
 
 impl Controller {
     /// The resources whose start or promotion is overdue. Only the leader knows.
-    #[doc(hidden)]
     pub fn overdue(&self, now: Moment) -> Vec<Overdue> {
         let (Some(leading), Some(plan)) = (&self.leading, self.cluster.transition()) else {
             return Vec::new();

@@ -90,12 +90,11 @@ pub(super) fn reaction(cluster: &Cluster) -> Reaction {
 pub(super) fn stops_before_ending(cluster: &Cluster, node: &str) -> bool {
     cluster.life(node).is_some_and(|life| life.phase == Phase::Fenced && !life.is_cut_off)
         && reaction(cluster) == Reaction::Stop
-        && !cluster.may_reset_itself(node)
+        && !cluster.cib.may_reset_itself(node)
 }
 
 impl Controller {
     /// The reason for which this controller has to end at once, if there is one.
-    #[doc(hidden)]
     pub fn halt(&self) -> Option<Halt> {
         self.own.halt
     }
@@ -122,7 +121,7 @@ impl Controller {
             return;
         }
         // An ended tenure never returns. But a request can be withdrawn, and earlier levels let a fenced process back in.
-        let is_final = self.own.is_caught_up || self.cluster.has_lives();
+        let is_final = self.own.is_caught_up || self.cluster.cib.has_lives();
         let leaves = match life.phase {
             Phase::Up if self.leaving.is_none() && self.own.is_caught_up => {
                 let request = attributes::shutdown_asked(self.cluster.cib(), node);
@@ -219,7 +218,9 @@ impl Controller {
             return;
         }
         match tenant.tenure {
-            None if self.cluster.refusal_of(node, tenant, false) == Some(Refusal::NameIsTaken) => {
+            None if self.cluster.occupancy().refusal_of(node, tenant, false)
+                == Some(Refusal::NameIsTaken) =>
+            {
                 let is_new = self.own.replaced.replace(tenant.process) != Some(tenant.process);
                 out.extend(is_new.then_some(Effect::ReplaceExecutor));
             }
@@ -244,9 +245,10 @@ impl Controller {
         };
         let (cluster, sparing) = (&self.cluster, &mut self.own.sparing);
         let plan = cluster.transition().map(|plan| (plan.number, plan.is_over()));
-        let plan = plan.filter(|_| cluster.may_reset_itself(node));
+        let plan = plan.filter(|_| cluster.cib.may_reset_itself(node));
         if std::mem::replace(&mut sparing.found_for, plan) != plan {
-            sparing.wanted = plan.map(|_| cluster.services_to_spare(node)).unwrap_or_default();
+            sparing.wanted =
+                plan.map(|_| cluster.occupancy().services_to_spare(node)).unwrap_or_default();
         }
         let is_known = match &sparing.proposed {
             Some(proposed) => *proposed == life.spared && proposed.services == sparing.wanted,

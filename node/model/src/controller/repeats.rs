@@ -416,7 +416,7 @@ fn changes_nodes(command: &Command, cluster: &Cluster) -> bool {
         | Command::NodeUp { node, .. }
         | Command::NodeLost { node, .. }
         | Command::SwitchedOff { node, .. }
-        | Command::ConfirmFenced { node } => !cluster.is_guest(node),
+        | Command::ConfirmFenced { node } => !cluster.nodes.is_guest(node),
         _ => false,
     }
 }

@@ -30,7 +30,7 @@ impl Controller {
         match said {
             Some(sign_off) => self.hear_sign_off(now, node, sign_off),
             None => {
-                let running = self.cluster.unmanaged_services(&node);
+                let running = self.cluster.occupancy().unmanaged_services(&node);
                 let sign_off =
                     SignOff { running, ..SignOff::without_services(self.peers[&node].tenant()) };
                 // The log would not learn what has stopped without a quorum.

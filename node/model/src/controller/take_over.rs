@@ -218,7 +218,6 @@ impl Controller {
     }
 
     /// The nodes that take part again, although the fencing of a take-over may still hit them.
-    #[doc(hidden)]
     pub fn threatened_nodes(&self, now: Moment) -> impl Iterator<Item = &str> {
         let threatened =
             self.aimed_at.values().filter(move |Aim { node, process, until_ms, .. }| {

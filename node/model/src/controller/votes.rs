@@ -68,7 +68,6 @@ impl Farewell {
 
 impl Controller {
     /// Decides about a learner on `node`, in a group with this number of voters.
-    #[doc(hidden)]
     pub fn promotion(&self, learner: ControllerId, node: &str, voters: usize) -> Promotion {
         // Its node can only join once it leads.
         let version = self.version_of_shut_out(node);
@@ -87,7 +86,6 @@ impl Controller {
     }
 
     /// Decides as the leader of these voters, each with its node.
-    #[doc(hidden)]
     pub fn before_fencing(&self, voters: &BTreeMap<ControllerId, String>) -> Option<BeforeFencing> {
         let target = self.voter_to_be_fenced().filter(|_| voters.len() == 2)?;
         let (fenced, _) = voters.iter().find(|(_, node)| *node == target)?;

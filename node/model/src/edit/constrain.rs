@@ -13,7 +13,6 @@ use super::id::as_id;
 use super::place::Placed;
 use super::section_or_new;
 
-#[doc(hidden)]
 pub mod parts;
 #[cfg(test)]
 mod tests;
@@ -70,7 +69,6 @@ pub fn order(cib: &mut Document, first: &str, then: &str, promoted: bool, kind: 
 }
 
 /// What a constraint says about its resources and nodes, apart from its strength.
-#[doc(hidden)]
 pub fn subject(cib: &Document, constraint: ElementId) -> BTreeSet<(&str, &str)> {
     let attributes = cib.attrs(constraint);
     attributes.filter(|(name, _)| !["id", "score", "kind"].contains(name)).collect()

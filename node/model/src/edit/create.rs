@@ -151,7 +151,6 @@ pub fn create(cib: &mut Document, new: &New<'_>) -> Result<String, CannotCreate>
 }
 
 /// Whether a resource exists just as `make` would create it, and in the same group or clone.
-#[doc(hidden)]
 pub fn exists_as<T, E>(
     cib: &Document,
     id: &str,
@@ -265,7 +264,6 @@ pub(super) fn group_or_new(
 }
 
 /// Gives a primitive the operations that its agent recommends.
-#[doc(hidden)]
 pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     let operations = cib.append(primitive, "operations");
     let mut add = |name: &str, interval: &str, action: Option<&Action>, role: Option<&str>| {
@@ -338,7 +336,6 @@ fn role_of(action: &Action) -> Option<&str> {
 }
 
 /// The current name of a role.
-#[doc(hidden)]
 pub fn role_name(role: &str) -> &str {
     match role.to_ascii_lowercase().as_str() {
         "master" | "promoted" => "Promoted",

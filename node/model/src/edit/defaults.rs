@@ -33,7 +33,6 @@ pub fn all(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// The value of a default, if it is set without a rule.
-#[doc(hidden)]
 pub fn get<'c>(cib: &'c Document, name: &str) -> Option<&'c str> {
     all(cib).find(|(other, _)| *other == name).map(|(_, value)| value)
 }
@@ -57,7 +56,6 @@ pub fn set(cib: &mut Document, name: &str, value: &str) {
 }
 
 /// Sets the defaults that a new cluster has for failures.
-#[doc(hidden)]
 pub fn preset_failures(cib: &mut Document) {
     for (name, value) in FAILURE_PRESETS {
         set(cib, name, value);

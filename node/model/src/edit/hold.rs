@@ -96,7 +96,6 @@ pub(crate) fn release(cib: &mut Document, resource: ElementId) {
 }
 
 /// Removes all holds. A copy of the configuration outlives the operations that they belong to.
-#[doc(hidden)]
 pub fn release_all(cib: &mut Document) {
     let all = section(cib, "resources").into_iter().flat_map(|all| cib.children(all));
     for resource in Vec::from_iter(all) {

@@ -148,7 +148,6 @@ fn new_operation(
 }
 
 /// The interval of an operation for which none is given.
-#[doc(hidden)]
 pub fn default_interval(operation: &str) -> &'static str {
     if operation == "monitor" { MONITOR_INTERVAL } else { "0s" }
 }

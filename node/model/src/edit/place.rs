@@ -30,7 +30,6 @@ pub struct Placement<'a> {
 }
 
 /// The released name of [`Placement`].
-#[doc(hidden)]
 pub use Placement as Wish;
 
 /// A constraint that `move` or `ban` has made, as it stands in a CIB.

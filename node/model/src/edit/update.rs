@@ -130,7 +130,6 @@ fn set_parameters(
 }
 
 /// The template of a primitive, if it has one.
-#[doc(hidden)]
 #[must_use]
 pub fn template(cib: &Document, primitive: ElementId) -> Option<ElementId> {
     let id = cib.attr(primitive, "template")?;
@@ -147,7 +146,6 @@ pub fn agent(cib: &Document, primitive: ElementId) -> Option<AgentName> {
 }
 
 /// Whether an element is a fence device, or a template for some.
-#[doc(hidden)]
 #[must_use]
 pub fn is_fence_device(cib: &Document, e: ElementId) -> bool {
     cib.attr(template(cib, e).unwrap_or(e), "class") == Some("stonith")
@@ -186,7 +184,6 @@ pub fn added_parameters(old: &Document, new: &Document) -> Vec<AddedParameters> 
 }
 
 /// The names of the parameters that a primitive has, also from its template and shared sets.
-#[doc(hidden)]
 pub fn given(cib: &Document, primitive: ElementId) -> BTreeSet<String> {
     let holders = [Some(primitive), template(cib, primitive)].into_iter().flatten();
     let sets = holders.flat_map(|holder| cib.children_named(holder, "instance_attributes"));

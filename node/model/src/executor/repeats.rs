@@ -33,7 +33,6 @@ impl Repeat {
 
 impl Executor {
     /// Gives a service that has ended in order some time to return. Its most frequent monitor runs after that.
-    #[doc(hidden)]
     pub fn spare_monitors(&mut self, now_ms: u64, resource: &str) {
         let until_ms = now_ms.saturating_add(GRACE_MS);
         // A service that keeps ending does not get more time.
@@ -48,13 +47,11 @@ impl Executor {
 
     /// The resources that their monitors have found running, or that only fail their health checks. Each comes with the
     /// order of its most frequent monitor.
-    #[doc(hidden)]
     pub fn running_services(&self) -> impl Iterator<Item = (&str, OrderKey)> {
         self.watching_running().map(|repeat| (repeat.operation.resource.as_str(), repeat.key))
     }
 
     /// The most frequent monitor of each of these resources.
-    #[doc(hidden)]
     pub fn monitors_of_running(&self) -> impl Iterator<Item = &Operation> {
         self.watching_running().map(|repeat| &repeat.operation)
     }

@@ -110,7 +110,6 @@ impl Tenancy {
 
 impl Executor {
     /// Continues the stored tenure, or begins the next one. Call it before the first step.
-    #[doc(hidden)]
     pub fn take_up(&mut self, stored: Option<Tenancy>, host: Host) {
         let journal = self.identity.journal;
         let stored = stored.filter(|stored| stored.journal == journal);
@@ -141,7 +140,6 @@ impl Executor {
     }
 
     /// `None` unless [`Self::take_up`] was called.
-    #[doc(hidden)]
     pub fn tenancy(&self) -> Option<&Tenancy> {
         self.tenancy.as_ref()
     }
@@ -198,7 +196,6 @@ impl Executor {
     }
 
     /// The services that may run here.
-    #[doc(hidden)]
     pub fn services(&self) -> Services {
         let mut services = self.all_running();
         services.retain(|_, service| !service.is_device());

@@ -162,7 +162,6 @@ impl<'p> Device<'p> {
     }
 
     /// Whether `off` or `reboot` is replaced by an action that does not fence.
-    #[doc(hidden)]
     pub fn is_defused(self, action: &'p str) -> bool {
         matches!(action, "off" | "reboot") && HARMLESS.contains(&self.action(action))
     }

@@ -38,7 +38,6 @@ pub(crate) fn fencing_devices<'r>(report: &'r str, target: &str) -> impl Iterato
 }
 
 /// The devices in the reason of a failed fencing, which has `DEVICE: why` for each, separated by semicolons.
-#[doc(hidden)]
 pub fn failed_devices(reason: &str) -> impl Iterator<Item = &str> {
     let names = reason.split("; ").filter_map(|failure| Some(failure.split_once(": ")?.0));
     names.filter(|name| !name.contains(' '))

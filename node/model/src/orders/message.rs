@@ -33,10 +33,8 @@ pub enum ToExecutor {
     /// Repeated until it is answered.
     Alone { order: Order },
     /// The executor's tenure may not take part. Only for an executor that has named its tenure.
-    #[doc(hidden)]
     Dismiss { term: u64, why: Dismissal },
     /// All services that other nodes may migrate here. Only for an executor that has named its tenure.
-    #[doc(hidden)]
     Expect { term: u64, services: Services },
 }
 
@@ -61,19 +59,15 @@ pub enum FromExecutor {
     /// This executor leaves the cluster in order, and nothing runs on it any more.
     Leaving,
     /// The services that may run here, according to the journal. It precedes [`Self::Standing`].
-    #[doc(hidden)]
     Holds { services: Services, progress: Progress },
     /// The executor has stored what [`ToExecutor::Expect`] said.
-    #[doc(hidden)]
     Expecting(Services),
     /// [`Self::Leaving`], with all that the log needs to know.
-    #[doc(hidden)]
     SignedOff(SignOff),
 }
 
 impl FromExecutor {
     /// The message for a controller that knows nothing of tenures.
-    #[doc(hidden)]
     pub fn without_tenure(self) -> Option<Self> {
         match self {
             Self::Holds { .. } | Self::Expecting(_) => None,

@@ -8,7 +8,6 @@ use lockstep_engine::value::effective_code;
 
 /// The beginning of the reason for a health check that has failed throughout its warm-up. Executors of all versions
 /// share the format of an outcome, so this has no field.
-#[doc(hidden)]
 pub const NEVER_ANSWERED: &str = "it has not answered within its warm-up";
 
 /// The same for a run that an executor refuses, because it cannot record it.
@@ -140,7 +139,6 @@ impl Outcome {
     }
 
     /// The agent was not called, because the journal's disk has this error.
-    #[doc(hidden)]
     pub fn unrecorded(error: impl std::fmt::Display) -> Self {
         Self::error(format!("{UNRECORDED}: {error}"))
     }
@@ -164,7 +162,6 @@ impl Outcome {
     }
 
     /// The operation has failed, and a process of this or an earlier operation of the resource survives its kill.
-    #[doc(hidden)]
     pub fn unkillable(task: &str, process: u32) -> Self {
         let reason =
             format!("the agent's {task} cannot be killed (process {process}): storage may hang");
@@ -181,7 +178,6 @@ impl Outcome {
     }
 
     /// Whether a monitor with this result has found its resource running.
-    #[doc(hidden)]
     pub fn is_running(&self) -> bool {
         matches!(self.code.effective(), ResultCode::OK | ResultCode::RUNNING_PROMOTED)
     }

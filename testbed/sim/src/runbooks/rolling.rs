@@ -4,7 +4,7 @@ use lockstep_daemon::analysis::rollout::{Next, Situation};
 use lockstep_model::checks::Chore;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
-use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
+use lockstep_model::cluster::rollout::{Rollout, Stage};
 
 use super::super::world::{MachineId, Part, Phase, World, note};
 use super::RunbookEvent;

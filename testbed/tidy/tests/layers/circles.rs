@@ -6,7 +6,7 @@ use std::fs;
 use super::{files, is_of_tests, module_of, root, uses};
 
 /// For each module, the siblings that it or one of its children uses.
-type Graph = BTreeMap<String, BTreeSet<String>>;
+pub(super) type Graph = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn the_command_line_has_no_circle() {
@@ -48,7 +48,7 @@ fn graph(texts: &[(Vec<String>, String)]) -> Graph {
 }
 
 /// The modules that lead back to themselves.
-fn in_circles(graph: &Graph) -> Vec<String> {
+pub(super) fn in_circles(graph: &Graph) -> Vec<String> {
     let leads_back = |start: &&String| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![*start]);
         while let Some(module) = next.pop() {

@@ -4,6 +4,7 @@
 //! Each crate has its layers in [`CRATES`], from the ground up. A file may only use modules of its
 //! own layer or of an earlier one. To check another crate, add a table. Tests may use everything.
 
+mod calls;
 mod circles;
 mod docs;
 mod tables;

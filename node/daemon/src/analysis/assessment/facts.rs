@@ -24,14 +24,12 @@ pub struct OwnFacts {
     /// The nodes that it waits for as the leader, each with the seconds until it counts as lost.
     pub awaited: BTreeMap<String, u64>,
     /// The nodes whose executors keep ending.
-    #[doc(hidden)]
     pub ending: Vec<String>,
     /// The online nodes whose executors have not reached it for some time.
     pub unconnected: Vec<String>,
     /// The lifetime that is left to this node's certificate, in seconds.
     pub certificate_left: Option<i64>,
     /// The file without which it cannot start again, if that is missing.
-    #[doc(hidden)]
     pub lost_keys: Option<PathBuf>,
     /// Controllers that refuse connections, with their reasons.
     pub refused: Vec<(String, String)>,
@@ -40,25 +38,18 @@ pub struct OwnFacts {
     /// Actions that are repeated with pauses.
     pub repeated: Vec<Repeated>,
     /// Running actions that other work waits for.
-    #[doc(hidden)]
     pub hold_ups: Vec<HoldUp>,
     /// The resources whose start or promotion has been planned for a long time.
-    #[doc(hidden)]
     pub overdue: Vec<Overdue>,
     /// The nodes whose fencing waits, because the cluster needs their votes; each with the seconds that are left.
-    #[doc(hidden)]
     pub spared: Vec<(String, Option<u64>)>,
     /// The resources that wait, each with the fenced node that may still send it, or have received it.
-    #[doc(hidden)]
     pub migrations: BTreeMap<String, String>,
     /// For each of these resources, the others that wait for it.
-    #[doc(hidden)]
     pub behind_migrations: BTreeMap<String, Vec<String>>,
     /// The resources that wait, each with a node whose instance leaves no room for another one.
-    #[doc(hidden)]
     pub rivals: BTreeMap<String, String>,
     /// The connected nodes that keep it from planning as the leader.
-    #[doc(hidden)]
     pub unready: BTreeMap<String, Unready>,
     /// The state of its links to the other controllers.
     pub links: Vec<ControllerLinks>,
@@ -121,13 +112,10 @@ pub struct Voters {
     /// For those of them that cannot be connected to: the address, and the error.
     pub errors: BTreeMap<String, (String, String)>,
     /// The nodes of the controllers without a vote that do not answer.
-    #[doc(hidden)]
     pub silent_learners: Vec<String>,
     /// The quorum device, if there is one.
-    #[doc(hidden)]
     pub device: Option<QuorumDevice>,
     /// The nodes of all controllers, also of those without a vote; empty if they are not known.
-    #[doc(hidden)]
     pub controllers: Vec<String>,
 }
 
@@ -140,7 +128,6 @@ impl Voters {
 }
 
 /// The controller on the host of a quorum device.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumDevice {
     /// Its name among the members.

@@ -19,7 +19,6 @@ type Found = (Vec<ResourceStatus>, Vec<view::Node>);
 
 /// The resources and nodes in a CIB. They are computed once for all clones, when they are first needed.
 #[derive(Clone)]
-#[doc(hidden)]
 pub struct Whereabouts(Arc<LazyLock<Found, Box<dyn FnOnce() -> Found + Send>>>);
 
 impl Whereabouts {
@@ -64,7 +63,6 @@ impl Observation {
     }
 
     /// The same, if the whereabouts in the replicated state may be known already.
-    #[doc(hidden)]
     pub fn with_cache(
         controller: &Controller,
         own: &str,

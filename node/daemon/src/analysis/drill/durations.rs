@@ -41,7 +41,6 @@ impl Default for DrillConditions {
 
 impl DrillConditions {
     /// Counts only the votes that would really be cast.
-    #[doc(hidden)]
     pub fn learn_from_health(&mut self, health: &Survey) {
         self.cuts = health.cuts();
         self.unheard.clone_from(&health.unheard);

@@ -11,9 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::plans::running::{Running, record_success};
-use lockstep_model::cluster::status;
+use lockstep_model::cluster::queries::running::{Running, record_success};
+use lockstep_model::cluster::{Cluster, status};
 use lockstep_model::edit;
 use lockstep_model::operation::{Retirement, Step, Steps};
 
@@ -118,7 +117,6 @@ pub(crate) fn rehearse(
 
 impl DrillConditions {
     /// Adds what only previews need: the actions under way, and the fencings that have failed.
-    #[doc(hidden)]
     pub fn learn_the_present(&mut self, cluster: &Cluster) {
         let described =
             |Running { order, key, node, success }| RunningAction { order, key, node, success };

@@ -199,7 +199,6 @@ fn problems(
 }
 
 /// `after migrating a from n1 to n2, there is room for the loss of any one machine`.
-#[doc(hidden)]
 pub fn repair_text(migrations: &[Migration]) -> String {
     format!(
         "after migrating {}, there is room for the loss of any one machine",
@@ -210,7 +209,6 @@ pub fn repair_text(migrations: &[Migration]) -> String {
 impl Baseline {
     /// The live migrations after which every service has room, whichever machine is lost. There are none if these
     /// drills show no such lack, or if the search finds no way.
-    #[doc(hidden)]
     pub fn repair(&self, drills: &[Drill]) -> Vec<Migration> {
         let (cib, cluster) = (self.sandbox.cluster().cib(), &self.observed);
         if cluster.config.options.placement_strategy == PlacementStrategy::Default

@@ -3,7 +3,7 @@
 use lockstep_engine::Severity;
 use lockstep_engine::explain::quoted;
 use lockstep_engine::state::{NodeState, State};
-use lockstep_model::cluster::probes::whereabouts::marks::{self, Found, Mark, Stay};
+use lockstep_model::cluster::migrations::marks::{self, Found, Mark, Stay};
 
 use super::{Overview, Past, Problem, Seen};
 

@@ -6,8 +6,8 @@ use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
-use lockstep_model::cluster::nodes::rollout::Rollout;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
+use lockstep_model::cluster::rollout::Rollout;
 use lockstep_model::cluster::{Cluster, status};
 
 /// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
@@ -143,7 +143,6 @@ impl Past {
     }
 
     /// For tests: fencings, each with the CIB before it.
-    #[doc(hidden)]
     pub fn told(fencings: impl Iterator<Item = (FencingRecord, String)>, now: i64) -> Self {
         let with_input = |(record, cib): (_, String)| (record, BeforeFencing::told(&cib));
         Self { now, fencings: fencings.map(with_input).collect(), ..Self::default() }

@@ -2,7 +2,7 @@
 
 use lockstep_base::text::counted;
 use lockstep_engine::Severity;
-use lockstep_model::cluster::nodes::rollout::{Rollout, Stage, Turn};
+use lockstep_model::cluster::rollout::{Rollout, Stage, Turn};
 
 use super::{Past, Problem};
 

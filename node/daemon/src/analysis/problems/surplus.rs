@@ -6,7 +6,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::explain::quoted;
 use lockstep_engine::id::ResourceId;
-use lockstep_model::cluster::probes::duplicates;
+use lockstep_model::cluster::migrations::duplicates;
 use lockstep_model::edit;
 
 use super::{Overview, Problem, Seen, down, listed};

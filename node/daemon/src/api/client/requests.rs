@@ -53,7 +53,6 @@ impl Client {
     }
 
     /// The part of that CIB which every user may read.
-    #[doc(hidden)]
     pub async fn cib_outline(&self) -> Result<String, ClientError> {
         self.get_text("/v1/cib/outline").await
     }
@@ -172,7 +171,6 @@ impl Client {
     }
 
     /// The same, with a message for the history.
-    #[doc(hidden)]
     pub async fn put_config_with_message(
         &self,
         expected: Option<&str>,
@@ -242,7 +240,6 @@ impl Client {
     }
 
     /// Begins to replace the cluster's certificate authority.
-    #[doc(hidden)]
     pub async fn renew_authority(&self) -> Result<AppliedAnswer, ClientError> {
         self.post("/v1/authority/renew", Vec::new()).await
     }

@@ -111,7 +111,6 @@ pub struct DrillConditions {
     #[schema(value_type = Vec<Vec<String>>)]
     pub cuts: BTreeSet<(String, String)>,
     /// For each of them, the nodes whose executors do not reach its controller.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unheard: BTreeMap<String, BTreeSet<String>>,
     /// Time until a machine without power counts as lost.
@@ -123,17 +122,14 @@ pub struct DrillConditions {
     /// The duration of the latest fencing of each node.
     pub fencings_ms: BTreeMap<String, u64>,
     /// For previews: the nodes whose latest fencing has failed, each with the reason.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_fencings: BTreeMap<String, String>,
     /// For previews: the actions that are changing services now.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub running: Vec<RunningAction>,
 }
 
 /// An action under way.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RunningAction {
     /// The order, as `transition:action`.

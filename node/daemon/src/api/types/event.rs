@@ -83,7 +83,6 @@ pub struct FailureText {
     /// The end of the agent's output; may be empty.
     pub output: String,
     /// For a fencing: the devices that have failed.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub devices: Vec<String>,
 }
@@ -130,7 +129,6 @@ pub fn parts_of(key: &str) -> Option<(&str, &str, u32)> {
 }
 
 /// An operation key for people: `stop of web`, `probe of db`, `fencing of n3`. Other text stays as it is.
-#[doc(hidden)]
 pub fn action_words(key: &str) -> String {
     if let Some((target, action)) =
         key.strip_prefix("stonith-").and_then(|rest| rest.rsplit_once('-'))

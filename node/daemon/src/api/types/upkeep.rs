@@ -7,7 +7,6 @@ use utoipa::ToSchema;
 pub(crate) const SUDO_USER: &str = "lockstep-sudo-user";
 
 /// Upper bound on the message of a change, in bytes.
-#[doc(hidden)]
 pub const MAX_MESSAGE: usize = 1000;
 
 /// `GET /v1/preview`: what a change would do to the services.
@@ -19,11 +18,9 @@ pub struct Preview {
     /// What the prediction takes for granted.
     pub assumptions: Vec<String>,
     /// The nodes that would be fenced.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fenced: Vec<String>,
     /// A resource that has to stop first, and would not. Then the change is given up.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
 }
@@ -38,23 +35,18 @@ pub struct Consequence {
     pub outage: Option<String>,
     pub stays_down: bool,
     /// The services in a few words, for example `group web`.
-    #[doc(hidden)]
     #[serde(default)]
     pub subject: String,
     /// How long they are down, and what else to know; may be empty.
-    #[doc(hidden)]
     #[serde(default)]
     pub remark: String,
     /// What has to happen before they work again, for example `n3 is fenced`.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<String>,
     /// Whether the same would happen without the change.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub anyway: bool,
     /// Whether an instance is stopped or demoted.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupts: bool,
 }
@@ -77,11 +69,9 @@ pub struct ConfigVersion {
     /// The change in words.
     pub changes: Vec<String>,
     /// Whether it has changed no setting, so that there is nothing to undo: a restart, for example.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub passing: bool,
     /// What its author has said about it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
@@ -120,24 +110,20 @@ pub struct RestartProgress {
     /// Why it does not go on.
     pub stopped: Option<String>,
     /// The machine whose turn it is.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current: Option<String>,
     /// Whether the restart keeps that machine in standby.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_standby: bool,
 }
 
 impl RestartProgress {
-    #[doc(hidden)]
     pub fn is_under_way(&self) -> bool {
         !self.left.is_empty() && self.stopped.is_none()
     }
 }
 
 /// `GET /v1/restart/preview`: what would happen to one machine of a rolling restart.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RestartTurn {
     pub node: String,

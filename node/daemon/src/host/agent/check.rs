@@ -103,7 +103,6 @@ impl Agents {
     }
 
     /// The unit behind an agent, if it only starts other units. An init script hands over to the unit of its name.
-    #[doc(hidden)]
     pub async fn wrapper(&self, agent: &AgentName) -> Option<Wrapper> {
         if !["lsb", "service", "systemd"].contains(&agent.class.as_str()) {
             return None;

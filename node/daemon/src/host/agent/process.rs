@@ -129,7 +129,6 @@ async fn run_redacted(
 
 /// Like [`run`], but the output keeps its secrets. This is for answers that are parsed, and for the terminal of the
 /// operator who runs the program. It must reach neither a log nor a result.
-#[doc(hidden)]
 pub async fn run_verbatim(invocation: Invocation, started: impl FnOnce(u32)) -> Finished {
     capture(None, &invocation, invocation.keep.unwrap_or(KEPT), AtDeadline::Kill, started).await
 }

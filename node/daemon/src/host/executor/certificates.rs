@@ -9,7 +9,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_consensus::routes::Routes;
 use lockstep_consensus::tls::{self, Credentials};
-use lockstep_model::cluster::nodes::rotation::Requirement;
+use lockstep_model::cluster::rotation::Requirement;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 

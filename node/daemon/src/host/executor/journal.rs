@@ -190,7 +190,6 @@ impl<F: Folder> Journal<F> {
     }
 
     /// Puts the journal aside if it is damaged. Only for a machine on which nothing runs that the journal knows.
-    #[doc(hidden)]
     pub fn put_aside_if_damaged(folder: &mut F) -> Result<(), JournalError> {
         let path = folder.path_of(NAME);
         let bytes = folder.read(NAME).unwrap_or_default();
@@ -236,7 +235,6 @@ impl<F: Folder> Journal<F> {
 
     /// Appends the records of a step. After an error the journal is behind, until it has been replaced by a
     /// `checkpoint`, which includes these records. Each call tries that.
-    #[doc(hidden)]
     pub fn record(
         &mut self,
         records: &[Record],
@@ -253,12 +251,10 @@ impl<F: Folder> Journal<F> {
     }
 
     /// Takes note of records that were not even offered to the disk.
-    #[doc(hidden)]
     pub fn fall_behind(&mut self) {
         self.is_behind = true;
     }
 
-    #[doc(hidden)]
     pub fn is_behind(&self) -> bool {
         self.is_behind
     }

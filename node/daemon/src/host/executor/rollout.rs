@@ -9,7 +9,7 @@ use lockstep_base::process::Process;
 use lockstep_base::text::for_log;
 use lockstep_model::checks::{Chore, Demand};
 use lockstep_model::cluster::command::{RolloutJob, RolloutStep};
-use lockstep_model::cluster::nodes::rollout::Stage;
+use lockstep_model::cluster::rollout::Stage;
 use tokio::sync::watch;
 
 use super::checker::ask;

@@ -100,24 +100,20 @@ pub enum StartError {
     )]
     Removed,
     /// The cluster has fenced this node, and started its services elsewhere.
-    #[doc(hidden)]
     #[error(
         "this node was FENCED, and is still running. Find out why its fence device left it running, then start \
          Lockstep again: it first stops the services that are left here"
     )]
     Fenced(Reaction),
     /// A service from before a fencing could not be stopped.
-    #[doc(hidden)]
     #[error(
         "{resource} is left from before this node was fenced, and cannot be stopped: restart this machine"
     )]
     Stuck { resource: String },
     /// Another machine is this node.
-    #[doc(hidden)]
     #[error("{NAMESAKE}")]
     Namesake,
     /// A worker was told to end, and the cluster has not stopped these services.
-    #[doc(hidden)]
     #[error(
         "this worker did not leave in order, and may still run {}. Start Lockstep again, and see `lockstep status`",
         services.join(", ")
@@ -166,7 +162,6 @@ pub async fn run_worker(
 }
 
 /// The requests to end an executor's process while its services keep running.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Stop {
     /// Lets the actions under way end first. The service of an interrupted one would have to be restarted.
@@ -189,7 +184,6 @@ impl Stop {
 }
 
 /// Like [`run_worker`], with both ways to stop.
-#[doc(hidden)]
 pub async fn run_until(
     settings: ExecutorSettings,
     mut stop: Stop,

@@ -305,7 +305,6 @@ pub trait Members: Send + Sync {
     }
 
     /// The name of a node that differs from this one only in case.
-    #[doc(hidden)]
     fn other_spelling(&self, _node: &str) -> impl Future<Output = Option<String>> + Send {
         async { None }
     }

@@ -1,10 +1,10 @@
-//! Changes a machine's files as a [rotation](lockstep_model::cluster::nodes::rotation) of the authority demands.
+//! Changes a machine's files as a [rotation](lockstep_model::cluster::rotation) of the authority demands.
 
 use std::io::ErrorKind;
 
 use lockstep_consensus::tls::KeyPair;
 use lockstep_consensus::types::NodeId;
-use lockstep_model::cluster::nodes::rotation::{Requirement, Stage};
+use lockstep_model::cluster::rotation::{Requirement, Stage};
 use serde::{Deserialize, Serialize};
 
 use super::files::{Files, with_until};

@@ -1,5 +1,5 @@
 //! Keeps a controller's certificate valid, and carries out its part in a
-//! [rotation](lockstep_model::cluster::nodes::rotation) of the authority.
+//! [rotation](lockstep_model::cluster::rotation) of the authority.
 //!
 //! The leader makes the new authority, and moves from stage to stage. The other controllers fetch its key from any
 //! controller that has it, outside of the log.
@@ -12,7 +12,7 @@ use lockstep_base::text::some_of;
 use lockstep_consensus::tls::Credentials;
 use lockstep_consensus::types::NodeId;
 use lockstep_model::cluster::command::{Command, Party, RotationStep};
-use lockstep_model::cluster::nodes::rotation::{Requirement, Rotation, Stage};
+use lockstep_model::cluster::rotation::{Requirement, Rotation, Stage};
 use tokio::time::{sleep, timeout};
 
 use super::{Asker, CoreHandle};

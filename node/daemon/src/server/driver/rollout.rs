@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep_model::cluster::command::Command;
-use lockstep_model::cluster::nodes::rollout::Rollout;
+use lockstep_model::cluster::rollout::Rollout;
 
 use super::{Audience, CoreHandle, assessed};
 use crate::analysis::rollout::{Next, Situation, in_order};

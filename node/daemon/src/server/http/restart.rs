@@ -6,7 +6,7 @@ use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
-use lockstep_model::cluster::nodes::rollout::Rollout;
+use lockstep_model::cluster::rollout::Rollout;
 use lockstep_model::cluster::{Cluster, status};
 
 use super::author::Changed;

@@ -3,29 +3,40 @@
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 
-use crate::cluster::event::What;
+use super::Claims;
+use crate::cluster::cib::Cib;
+use crate::cluster::fencing::devices::may_outlive;
 use crate::cluster::ledger::Role;
 use crate::cluster::life::{Phase, Target};
+use crate::cluster::nodes::Nodes;
+use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{instance, is_on_connection, is_probe, meta};
-use crate::cluster::{Cluster, Refusal, status};
+use crate::cluster::status;
 use crate::orders::tenure::Services;
 use crate::orders::{Outcome, REMAINS, Remains, Report, ResultCode, Status};
 
 /// For an event that may have come before any migration.
 const BEFORE_ALL_PLANS: u64 = 0;
 
-impl Cluster {
+impl Claims {
     /// Takes in a report of an executor. Returns whether it contradicts an order that already has its claim.
-    pub(in crate::cluster) fn follow_report(&mut self, node: &str, report: &Report) -> bool {
+    pub(in crate::cluster) fn follow_report(
+        &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
+        node: &str,
+        report: &Report,
+    ) -> bool {
         let Report { resource, task, key, outcome, .. } = report;
-        let is_current = self.lives.get(node).is_some_and(|life| {
+        let is_current = nodes.lives.get(node).is_some_and(|life| {
             life.phase.is_open() && (task == REMAINS || key.transition > life.joined_after)
         });
-        if !self.has_claims() || !is_current {
+        if !cib.has_claims() || !is_current {
             return false;
         }
         if !report.repeated && report.interval_ms == 0 {
-            self.follow_result(node, report);
+            self.follow_result(plans, nodes, node, report);
         }
         let is_news = match task.as_str() {
             "monitor" | "migrate_from" | REMAINS if outcome.has_found_service() => {
@@ -40,7 +51,7 @@ impl Cluster {
     }
 
     /// A recurring monitor proves nothing: it asks with the configured parameters, and may overtake other orders.
-    fn follow_result(&mut self, node: &str, report: &Report) {
+    fn follow_result(&mut self, plans: &Plans, nodes: &Nodes, node: &str, report: &Report) {
         let Report { resource, task, key, outcome, .. } = report;
         let is_done = outcome.status == Status::Done;
         let has_succeeded = is_done && outcome.code.effective() == ResultCode::OK;
@@ -60,33 +71,36 @@ impl Cluster {
             }
             _ => return,
         };
-        self.ledger.end_order(resource, node, *key, self.planned);
+        self.ledger.end_order(resource, node, *key, plans.planned);
         let ended = proof.map(|role| self.ledger.prove(resource, node, *key, role));
         // A machine that a probe misses may have been migrated by hand, with its guest.
         if let Some(ended) = ended.filter(|_| task == "stop") {
-            self.clear_guests_in(&ended);
+            self.clear_guests_in(plans, nodes, &ended);
         }
     }
 
     /// Takes in an unexpected result, before it is written to the history.
     pub(in crate::cluster) fn follow_failure(
         &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
         node: &str,
         action: &GraphAction,
         outcome: &Outcome,
     ) {
-        let service = instance(action).filter(|_| self.has_claims() && !is_on_connection(action));
+        let service = instance(action).filter(|_| cib.has_claims() && !is_on_connection(action));
         let Some(service) = service else { return };
         let is_ignored = meta(action, "on_fail") == Some("ignore");
         match action.to_task() {
-            Task::Stop if is_ignored => self.waive_claim(service, node),
+            Task::Stop if is_ignored => self.waive_claim(plans, nodes, service, node),
             // Nothing else has looked for an instance that an operator or another manager has started.
             _ if is_probe(action)
                 && !is_ignored
                 && !outcome.has_found_service()
                 && !shows_absence(outcome)
                 && self.ledger.get(service, node).is_none()
-                && status::resource_history(&self.cib, node, service).is_none() =>
+                && status::resource_history(cib, node, service).is_none() =>
             {
                 self.ledger.raise(service, node, Role::ANY);
             }
@@ -97,15 +111,18 @@ impl Cluster {
     /// Takes in the greeting with which a tenure begins.
     pub(in crate::cluster) fn follow_new_tenure(
         &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
         node: &str,
         is_same_boot: bool,
         services: &Services,
     ) {
-        if !self.has_claims() {
+        if !cib.has_claims() {
             return;
         }
-        self.ledger.end_sending(node, self.planned);
-        self.clear_claims(node, BEFORE_ALL_PLANS, |_| is_same_boot);
+        self.ledger.end_sending(node, plans.planned);
+        self.clear_claims(plans, nodes, node, BEFORE_ALL_PLANS, |_| is_same_boot);
         for service in services.keys() {
             if self.ledger.get(service, node).is_none() {
                 self.ledger.raise(service, node, Role::ANY);
@@ -115,47 +132,75 @@ impl Cluster {
 
     /// Takes an executor's word for its services if probes may be forbidden. A claim that no probe can end would make its
     /// service count as running.
-    pub(in crate::cluster) fn follow_greeting(&mut self, node: &str, services: &Services) {
-        if self.has_claims() && self.may_skip_probes() {
-            self.clear_claims(node, BEFORE_ALL_PLANS, |service| services.contains_key(service));
+    pub(in crate::cluster) fn follow_greeting(
+        &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
+        node: &str,
+        services: &Services,
+    ) {
+        if cib.has_claims() && nodes.may_skip_probes(cib) {
+            self.clear_claims(plans, nodes, node, BEFORE_ALL_PLANS, |service| {
+                services.contains_key(service)
+            });
         }
     }
 
     /// Takes in a sign-off, which has left the node in this phase.
-    pub(in crate::cluster) fn follow_sign_off(&mut self, node: &str, phase: &Phase) {
-        if self.has_claims() {
-            self.ledger.end_sending(node, self.planned);
-            self.follow_end_of_tenure(node, u64::MAX, phase);
+    pub(in crate::cluster) fn follow_sign_off(
+        &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
+        node: &str,
+        phase: &Phase,
+    ) {
+        if cib.has_claims() {
+            self.ledger.end_sending(node, plans.planned);
+            self.follow_end_of_tenure(plans, nodes, node, u64::MAX, phase);
         }
     }
 
     /// Takes in a fencing, which has left the node in this phase. `report` is that of a fence device.
     pub(in crate::cluster) fn follow_fencing(
         &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
         node: &str,
         target: Target,
         report: Option<&str>,
         phase: &Phase,
     ) {
-        if !self.has_claims() {
+        if !cib.has_claims() {
             return;
         }
         // A machine that has only lost its storage can still complete a migration.
-        if self.ledger.is_sending(node) && !report.is_some_and(|it| self.may_outlive(node, it)) {
-            self.ledger.end_sending(node, self.planned);
+        if self.ledger.is_sending(node)
+            && !report.is_some_and(|it| may_outlive(cib, plans, node, it))
+        {
+            self.ledger.end_sending(node, plans.planned);
         }
         let plan = match target {
             Target::OfPlan(plan) => plan,
             Target::Process(_) => u64::MAX,
         };
-        self.follow_end_of_tenure(node, plan, phase);
+        self.follow_end_of_tenure(plans, nodes, node, plan, phase);
     }
 
-    fn follow_end_of_tenure(&mut self, node: &str, plan: u64, phase: &Phase) {
+    fn follow_end_of_tenure(
+        &mut self,
+        plans: &Plans,
+        nodes: &Nodes,
+        node: &str,
+        plan: u64,
+        phase: &Phase,
+    ) {
         let Phase::Parked(services) = phase else {
-            return self.clear_claims(node, plan, |_| false);
+            return self.clear_claims(plans, nodes, node, plan, |_| false);
         };
-        self.clear_claims(node, plan, |service| services.contains_key(service));
+        self.clear_claims(plans, nodes, node, plan, |service| services.contains_key(service));
         for (name, service) in services {
             let role = if service.task == "promote" { Role::Promoted } else { Role::Active };
             self.ledger.raise(name, node, role);
@@ -163,54 +208,18 @@ impl Cluster {
     }
 
     /// Takes in services that may run on a node in any role, although the log does not say why.
-    pub(in crate::cluster) fn follow_unexplained(&mut self, node: &str, services: &Services) {
-        if self.has_claims() {
+    pub(in crate::cluster) fn follow_unexplained(
+        &mut self,
+        cib: &Cib,
+        node: &str,
+        services: &Services,
+    ) {
+        if cib.has_claims() {
             self.ledger.doubt_node(node);
             for service in services.keys() {
                 self.ledger.raise(service, node, Role::ANY);
             }
         }
-    }
-
-    /// The services about which an executor and the log may disagree. The executor holds `services`, and its journal
-    /// ends with the report `reported`. Any of them may differ if that journal has gone back, as with a snapshot.
-    pub(crate) fn differences(&self, node: &str, services: &Services, reported: u64) -> Services {
-        let record = self.nodes.get(node).filter(|_| self.has_claims());
-        let Some(applied) = record.map(|record| record.applied).filter(|it| reported <= *it) else {
-            return Services::new();
-        };
-        let is_claimed = |name: &str| self.ledger.get(name, node).is_some();
-        let mut differences = services.clone();
-        if reported < applied {
-            let known = self.known_services(node).into_iter();
-            differences.extend(known.filter(|(name, _)| is_claimed(name)));
-        } else {
-            differences.retain(|name, _| !is_claimed(name));
-        }
-        differences.retain(|_, service| !service.is_on_its_way());
-        differences
-    }
-
-    /// Has these [differences](Self::differences) probed.
-    pub(in crate::cluster) fn probe_differences(
-        &mut self,
-        node: &str,
-        process: u64,
-        services: &Services,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        if !self.nodes.get(node).is_some_and(|it| it.online && it.incarnation == process) {
-            return Err(Refusal::Superseded);
-        }
-        self.follow_unexplained(node, services);
-        for (name, service) in services {
-            // A failure says more, and may call for a fencing.
-            if !status::last_change_failed(&self.cib, node, name) {
-                self.mark_for_probe(node, name, &service.agent, news);
-            }
-        }
-        self.interrupt(&format!("the services of {node} differ from the log"), news);
-        Ok(())
     }
 }
 

@@ -164,7 +164,7 @@ fn a_claim_that_no_plan_probes_gets_its_service_stopped() {
     rig.report("n1", (1, 1), 0).unwrap();
     rig.apply(Command::Cleanup { what: Cleanup { everything: true, ..Cleanup::default() } })
         .unwrap();
-    assert_eq!(rig.cluster().presence_on("n1", "db"), Some(Presence::Unprobed));
+    assert_eq!(rig.cluster().cib.presence_on("n1", "db"), Some(Presence::Unprobed));
     rig.plan();
     let recorded = r#"operation="monitor" rc-code="1""#;
     assert!(rig.cluster().cib().to_xml().contains(recorded));

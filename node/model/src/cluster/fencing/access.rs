@@ -4,18 +4,24 @@
 //! for it. Those digests also cover timeouts and the list of nodes, so one more node would restart everything. Here a node
 //! only gets that attribute while it lacks some access, with a value that matches no device.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use lockstep_engine::parse::Document;
 
-use super::devices::Configured;
-use super::records::UNFENCED;
+use super::devices::{Configured, fence_devices, may_outlive};
+use crate::cluster::cib::Cib;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::{Cluster, attributes};
-use crate::orders::{Device, OrderKey, fence_agents, fencing_devices};
+use crate::cluster::nodes::Nodes;
+use crate::cluster::plans::Plans;
+use crate::cluster::plans::action::is_switching_off;
+use crate::cluster::status::attributes;
+use crate::orders::{Device, OrderKey, fence_agents};
 
-#[cfg(test)]
-mod tests;
+/// The transient attribute with the time of a node's unfencing.
+pub(in crate::cluster) const UNFENCED: &str = "#node-unfenced";
 
 /// Their value is the number of the last plan before the change.
 const OUTDATED: [&str; 2] = ["#digests-all", "#digests-secure"];
@@ -23,65 +29,47 @@ const OUTDATED: [&str; 2] = ["#digests-all", "#digests-secure"];
 /// What a device gives a node: its agent, the node's plugs, and the parameters that say where.
 type Access<'d> = (&'d str, Vec<&'d str>, Vec<(String, String)>);
 
-impl Cluster {
-    /// The devices before a change of the configuration or of a permanent attribute, if they have unfenced a node.
-    pub(in crate::cluster) fn devices_in_use(&self) -> Option<Vec<Configured>> {
-        let is_unfenced =
-            |node: &String| attributes::transient(&self.cib, node, UNFENCED).is_some();
-        (Feature::UnfencesAfterChanges.is_in(self.versions.level())
-            && self.nodes.keys().any(is_unfenced))
-        .then(|| self.fence_devices())
-    }
+/// The devices before a change of the configuration or of a permanent attribute, if they have unfenced a node.
+pub(in crate::cluster) fn devices_in_use(
+    cib: &Cib,
+    plans: &Plans,
+    nodes: &Nodes,
+) -> Option<Vec<Configured>> {
+    let is_unfenced = |node: &String| attributes::transient(cib, node, UNFENCED).is_some();
+    (cib.has(Feature::UnfencesAfterChanges) && nodes.records.keys().any(is_unfenced))
+        .then(|| fence_devices(cib, plans))
+}
 
-    /// Whether a device can take a node's storage, and leave its machine running.
-    #[doc(hidden)]
-    pub fn fences_storage(&self) -> bool {
-        self.fence_devices().iter().any(|device| device.unfences)
-    }
+/// Whether an unfencing could undo the fencing with this report.
+pub(super) fn has_only_cut_off(cib: &Cib, plans: &Plans, target: &str, report: &str) -> bool {
+    // Reading the devices takes long in a large cluster.
+    may_unfence(cib) && may_outlive(cib, plans, target, report)
+}
 
-    /// Whether an unfencing could undo the fencing with this report.
-    pub(super) fn has_only_cut_off(&self, target: &str, report: &str) -> bool {
-        // Reading the devices takes long in a large cluster.
-        may_unfence(&self.cib) && self.may_outlive(target, report)
-    }
-
-    /// The devices that have fenced a node since its last unfencing.
-    pub(crate) fn fenced_by(&self, node: &str) -> impl Iterator<Item = &str> {
-        let latest = self.fencings.iter().rev().filter(move |it| it.succeeded && it.target == node);
-        latest.take_while(|it| it.is_off()).flat_map(|it| fencing_devices(&it.detail, &it.target))
-    }
-
-    /// A disabled device that has taken a node's access. No other device can give that back.
-    pub(crate) fn withholding_device(&self, node: &str, enabled: &[Configured]) -> Option<String> {
-        let mut missing = BTreeSet::from_iter(self.fenced_by(node));
-        missing.retain(|id| enabled.iter().all(|device| device.id != *id));
-        if missing.is_empty() {
-            return None;
-        }
-        let mut disabled = self.disabled_fence_devices();
-        disabled.find(|it| it.unfences && missing.contains(it.id.as_str())).map(|it| it.id)
-    }
-
-    /// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
-    pub(in crate::cluster) fn outdate_unfencings(&mut self, before: Option<Vec<Configured>>) {
-        let Some(before) = before else { return };
-        let (after, plan) = (self.fence_devices(), self.planned.to_string());
-        for (node, _) in self.lives.iter().filter(|(_, life)| life.phase.is_open()) {
-            if !access(&after, node).is_subset(&access(&before, node)) {
-                for name in OUTDATED {
-                    attributes::set_transient(&mut self.cib, node, name, Some(&plan));
-                }
-            }
-        }
-    }
-
-    /// Removes the mark after an unfencing, unless that was ordered before the change.
-    pub(super) fn renew_unfencing(&mut self, node: &str, order: OrderKey) {
-        let changed_after = attributes::transient(&self.cib, node, OUTDATED[0]);
-        if changed_after.and_then(|plan| plan.parse().ok()) < Some(order.transition) {
+/// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
+pub(in crate::cluster) fn outdate_unfencings(
+    cib: &mut Cib,
+    plans: &Plans,
+    nodes: &Nodes,
+    before: Option<Vec<Configured>>,
+) {
+    let Some(before) = before else { return };
+    let (after, plan) = (fence_devices(cib, plans), plans.planned.to_string());
+    for (node, _) in nodes.lives.iter().filter(|(_, life)| life.phase.is_open()) {
+        if !access(&after, node).is_subset(&access(&before, node)) {
             for name in OUTDATED {
-                attributes::set_transient(&mut self.cib, node, name, None);
+                attributes::set_transient(&mut cib.xml, node, name, Some(&plan));
             }
+        }
+    }
+}
+
+/// Removes the mark after an unfencing, unless that was ordered before the change.
+fn renew_unfencing(cib: &mut Cib, node: &str, order: OrderKey) {
+    let changed_after = attributes::transient(cib, node, OUTDATED[0]);
+    if changed_after.and_then(|plan| plan.parse().ok()) < Some(order.transition) {
+        for name in OUTDATED {
+            attributes::set_transient(&mut cib.xml, node, name, None);
         }
     }
 }
@@ -112,4 +100,24 @@ fn is_incidental(name: &str) -> bool {
         || ["passw", "timeout", "delay", "wait", "retry", "verbose", "debug", "logfile"]
             .iter()
             .any(|part| name.contains(part))
+}
+
+/// Records that devices unfenced a node. The engine reads this. Returns whether the group's level supports it.
+pub(in crate::cluster) fn is_let_in(cib: &mut Cib, node: &str, order: OrderKey) -> bool {
+    if !cib.has(Feature::LetsNodesIn) {
+        return false;
+    }
+    let at = cib.time.to_string();
+    renew_unfencing(cib, node, order);
+    attributes::set_transient(&mut cib.xml, node, UNFENCED, Some(&at));
+    true
+}
+
+/// The same for each fencing that the outgoing plan may have ordered. Its result may be lost with its executor.
+pub(in crate::cluster) fn doubt_unfencing_after_open_fencings(cib: &mut Cib, plans: &Plans) {
+    let Some(plan) = &plans.transition else { return };
+    let open = plan.ready().map(|it| plan.action(it)).filter(|it| is_switching_off(it));
+    for target in open.filter_map(|action| action.node.as_ref()) {
+        attributes::set_transient(&mut cib.xml, &target.name, UNFENCED, None);
+    }
 }

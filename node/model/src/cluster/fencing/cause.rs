@@ -6,9 +6,9 @@ use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, Limits, SharedText};
 
 use super::records::FencingRecord;
-use crate::cluster::Cluster;
 use crate::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE};
-use crate::cluster::status::{self, attributes, fencing_request};
+use crate::cluster::plans::Plans;
+use crate::cluster::status::{self, attributes, base_name, fencing_request};
 use crate::cluster::view::{self, Role};
 
 /// Number of saved inputs to look at. The next plan may begin in the same second as the fencing ended.
@@ -46,17 +46,14 @@ impl FencingCause {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BeforeFencing(Vec<SharedText>);
 
-impl Cluster {
-    /// Finds the saved inputs from which a fencing was planned.
-    pub fn before(&self, fencing: &FencingRecord) -> BeforeFencing {
-        let earlier = self.history.records().rev().filter(|plan| plan.head.now <= fencing.at);
-        BeforeFencing(earlier.take(INPUTS).map(|plan| plan.input.clone()).collect())
-    }
+/// Finds the saved inputs from which a fencing was planned.
+pub(in crate::cluster) fn before(plans: &Plans, fencing: &FencingRecord) -> BeforeFencing {
+    let earlier = plans.history.records().rev().filter(|plan| plan.head.now <= fencing.at);
+    BeforeFencing(earlier.take(INPUTS).map(|plan| plan.input.clone()).collect())
 }
 
 impl BeforeFencing {
     /// For tests.
-    #[doc(hidden)]
     pub fn told(cib: &str) -> Self {
         Self(vec![std::sync::Arc::<str>::from(cib).into()])
     }
@@ -76,7 +73,6 @@ impl BeforeFencing {
     }
 
     /// Whether the node's executor had reported that it could not write to its disk.
-    #[doc(hidden)]
     pub fn had_bad_disk(&self, node: &str) -> bool {
         self.inputs().any(|cib| {
             [UNWRITABLE, STALLED].iter().any(|mark| {
@@ -93,7 +89,7 @@ impl BeforeFencing {
 }
 
 /// Why a plan that is made from this CIB fences a node.
-pub(in crate::cluster) fn cause(cib: &Document, node: &str) -> Option<FencingCause> {
+pub(super) fn cause(cib: &Document, node: &str) -> Option<FencingCause> {
     if !status::is_expected(cib, node) {
         return fencing_request::find(cib, node).map(|_| FencingCause::Requested);
     }
@@ -118,7 +114,7 @@ pub(super) fn failure_on(cib: &Document, node: &str) -> Option<FencingCause> {
     let (resource, entry) = failed.into_iter().next()?;
     let said = cib.attr(entry.element, "exit-reason").filter(|said| !said.is_empty());
     Some(FencingCause::Failed {
-        resource: crate::cluster::upkeep::base_name(resource).to_owned(),
+        resource: base_name(resource).to_owned(),
         task: entry.task().to_owned(),
         said: said.map(str::to_owned),
     })

@@ -13,10 +13,12 @@ use lockstep_engine::state::{State, unpack as state_of};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, boolean};
 
-use crate::cluster::Cluster;
-use crate::cluster::plans::policy;
+use crate::cluster::cib::Cib;
+use crate::cluster::plans::{Plans, policy};
+use crate::cluster::status::base_name;
 use crate::orders::{
     AgentName, CUTS_POWER, Device, EXACT_STATUS, Reach, WATCHDOG_AGENT, fence_agents,
+    fencing_devices,
 };
 use crate::sbd;
 
@@ -140,19 +142,13 @@ pub(crate) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bo
     devices.iter().flat_map(|device| device.plugs(other)).any(|plug| own.contains(&plug))
 }
 
-impl Cluster {
-    /// The enabled fence devices, at the time of the latest plan.
-    pub(crate) fn fence_devices(&self) -> Vec<Configured> {
-        devices(&self.cib, self.time_of_plan())
-    }
+/// The enabled fence devices, at the time of the latest plan.
+pub(in crate::cluster) fn fence_devices(cib: &Cib, plans: &Plans) -> Vec<Configured> {
+    devices(cib, plans.time_of_plan())
+}
 
-    pub(super) fn disabled_fence_devices(&self) -> impl Iterator<Item = Configured> {
-        read(&self.cib, self.time_of_plan()).into_iter().filter(|device| !device.is_enabled)
-    }
-
-    fn time_of_plan(&self) -> Timestamp {
-        self.transition().map_or(Timestamp::utc(0), |plan| plan.now)
-    }
+pub(super) fn disabled_fence_devices(cib: &Cib, plans: &Plans) -> impl Iterator<Item = Configured> {
+    read(cib, plans.time_of_plan()).into_iter().filter(|device| !device.is_enabled)
 }
 
 /// All fence devices that are enabled, in the order of the configuration; templates, references and
@@ -260,4 +256,20 @@ fn nodes_for(
     let nodes = state.nodes.enumerate();
     let allowed = nodes.filter(|(node, _)| score(*node).is_some_and(|score| !score.is_negative()));
     allowed.map(|(_, node)| node.name.clone()).collect()
+}
+
+/// Whether a node may still run after the fencing with this report.
+pub(in crate::cluster) fn may_outlive(
+    cib: &Cib,
+    plans: &Plans,
+    target: &str,
+    report: &str,
+) -> bool {
+    let devices = fence_devices(cib, plans);
+    let one_takes_access = devices.iter().any(|it| it.only_takes_access() && it.can_fence(target));
+    let spares = |named| {
+        let device = devices.iter().find(|device| device.id == base_name(named));
+        device.is_none_or(|device| one_takes_access && !device.cuts_power())
+    };
+    fencing_devices(report, target).map(spares).min().unwrap_or(one_takes_access)
 }

@@ -8,16 +8,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 
+use super::Fencing;
 use super::cause::{self, FencingCause};
-use super::self_fencing::is_switching_off;
+use crate::cluster::cib::Cib;
 use crate::cluster::command::Cleanup;
 use crate::cluster::event::What;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
-use crate::cluster::{Cluster, attributes, status};
+use crate::cluster::nodes::Nodes;
+use crate::cluster::plans::Plans;
+use crate::cluster::plans::action::is_switching_off;
+use crate::cluster::status::{self, attributes};
 
 /// Number of fencings for one cause after which a node is held.
 const HELD_AFTER: u32 = 3;
+
 /// Fencings that are further apart than this, in seconds, are not part of one streak.
 pub const STREAK_GAP_S: i64 = 60 * 60;
 
@@ -95,89 +100,87 @@ impl FencingLoops {
     }
 }
 
-impl Cluster {
+impl Fencing {
     /// Whether a node is kept out of the cluster until an operator admits it.
-    pub fn is_held(&self, node: &str) -> bool {
-        self.additions.fencing_loops.held.contains(node)
+    pub(in crate::cluster) fn is_held(&self, node: &str) -> bool {
+        self.loops.held.contains(node)
     }
 
     /// Whether a node was held, and has not been probed since.
     pub(in crate::cluster) fn was_just_admitted(&self, node: &str) -> bool {
-        self.additions.fencing_loops.admitted.contains(node)
+        self.loops.admitted.contains(node)
     }
 
     /// Each node's latest streak of fencings; `None` if the group's level does not count them.
-    pub fn fencing_streaks(&self) -> Option<impl Iterator<Item = (&str, &Streak)>> {
-        let all = self.additions.fencing_loops.streaks.iter();
+    pub(in crate::cluster) fn fencing_streaks(
+        &self,
+        cib: &Cib,
+    ) -> Option<impl Iterator<Item = (&str, &Streak)>> {
+        let all = self.loops.streaks.iter();
         let latest = all.filter_map(|(node, streaks)| Some((node.as_str(), streaks.last()?)));
-        self.ends_fencing_loops().then_some(latest)
+        ends_fencing_loops(cib).then_some(latest)
     }
 
     /// Whether the planned fencing of a node will begin a hold.
-    pub(crate) fn is_about_to_be_held(&self, node: &str) -> bool {
-        let loops = &self.additions.fencing_loops;
+    pub(in crate::cluster) fn is_about_to_be_held(&self, cib: &Cib, node: &str) -> bool {
+        let loops = &self.loops;
         let cause = loops.planned.get(node).filter(|cause| **cause != FencingCause::Requested);
         let mut streaks = loops.streaks.get(node).into_iter().flatten();
         cause.is_some_and(|cause| {
             streaks.any(|streak| {
-                streak.is_continued_by(cause, self.clock) && streak.strikes >= HELD_AFTER - 1
+                streak.is_continued_by(cause, cib.time) && streak.strikes >= HELD_AFTER - 1
             })
         })
     }
 
-    fn ends_fencing_loops(&self) -> bool {
-        Feature::EndsFencingLoops.is_in(self.versions.level())
-    }
-
     /// Records why a new plan fences nodes, and forgets nodes that were removed.
-    pub(in crate::cluster) fn note_planned_fencings(&mut self) {
-        if !self.ends_fencing_loops() {
+    pub(in crate::cluster) fn note_planned_fencings(
+        &mut self,
+        cib: &Cib,
+        plans: &Plans,
+        nodes: &Nodes,
+    ) {
+        if !ends_fencing_loops(cib) {
             return;
         }
-        let earlier = std::mem::take(&mut self.additions.fencing_loops.planned);
-        let synapses = self.transition.iter().flat_map(|plan| &plan.graph.synapses);
+        let earlier = std::mem::take(&mut self.loops.planned);
+        let synapses = plans.transition.iter().flat_map(|plan| &plan.graph.synapses);
         let fencings = synapses.filter(|synapse| is_switching_off(&synapse.action));
         let targets = fencings.filter_map(|synapse| Some(&synapse.action.node.as_ref()?.name));
         let causes = targets.filter_map(|node| {
-            let cause = earlier.get(node).cloned().or_else(|| self.counted_cause(node))?;
+            let cause = earlier.get(node).cloned().or_else(|| counted_cause(cib, nodes, node))?;
             Some((node.clone(), cause))
         });
         let planned = causes.collect();
-        let loops = &mut self.additions.fencing_loops;
+        let loops = &mut self.loops;
         loops.planned = planned;
-        loops.streaks.retain(|node, _| status::node_id(&self.cib, node).is_some());
+        loops.streaks.retain(|node, _| status::node_id(cib, node).is_some());
         loops.held.retain(|node| loops.streaks.contains_key(node));
-        loops.admitted.retain(|node| self.nodes.get(node).is_some_and(|record| !record.online));
-    }
-
-    /// Why a new plan fences a node, unless that does not count. The loss of a remote node is a failure of its
-    /// connection, which has limits of its own.
-    fn counted_cause(&self, node: &str) -> Option<FencingCause> {
-        if !self.is_remote(node) {
-            return cause::cause(&self.cib, node);
-        }
-        let is_up = self.lives.get(node).is_some_and(|life| life.phase == Phase::Up);
-        let counts = is_up && !attributes::is_fencing_asked(&self.cib, node);
-        counts.then(|| cause::failure_on(&self.cib, node))?
+        loops.admitted.retain(|node| nodes.records.get(node).is_some_and(|record| !record.online));
     }
 
     /// Why the latest plan fences a node.
     pub(crate) fn planned_fencing(&self, node: &str) -> Option<&FencingCause> {
-        self.additions.fencing_loops.planned.get(node)
+        self.loops.planned.get(node)
     }
 
     /// Records that a take-over is fencing a lost node, for which there is no plan.
-    pub(in crate::cluster) fn note_take_over(&mut self, node: &str) {
-        if self.ends_fencing_loops() && status::is_expected(&self.cib, node) {
-            let planned = &mut self.additions.fencing_loops.planned;
+    pub(in crate::cluster) fn note_take_over(&mut self, cib: &Cib, node: &str) {
+        if ends_fencing_loops(cib) && status::is_expected(cib, node) {
+            let planned = &mut self.loops.planned;
             planned.entry(node.to_owned()).or_insert(FencingCause::Lost);
         }
     }
 
     /// Counts a successful fencing, and holds the node if that is due.
-    pub(in crate::cluster) fn count_fencing(&mut self, node: &str, news: &mut Vec<What>) {
-        let loops = &mut self.additions.fencing_loops;
-        let streak = loops.count(node, self.clock);
+    pub(in crate::cluster) fn count_fencing(
+        &mut self,
+        cib: &Cib,
+        node: &str,
+        news: &mut Vec<What>,
+    ) {
+        let loops = &mut self.loops;
+        let streak = loops.count(node, cib.time);
         if let Some(fencings) = streak.filter(|s| s.strikes >= HELD_AFTER).map(|s| s.count) {
             loops.held.insert(node.to_owned());
             news.push(What::Held { node: node.to_owned(), fencings });
@@ -186,23 +189,23 @@ impl Cluster {
 
     /// Settles the planned fencing of a node that has restarted. A node that resets itself is often back before the
     /// leader has waited long enough, so that its fencing gets no result.
-    pub(in crate::cluster) fn count_restart(&mut self, node: &str) {
-        if self.is_to_be_fenced(node) && self.off_within_ms(node).is_some() {
-            self.additions.fencing_loops.count(node, self.clock);
+    pub(in crate::cluster) fn count_restart(&mut self, cib: &Cib, plans: &Plans, node: &str) {
+        if plans.is_to_be_fenced(node) && cib.off_within_ms(node).is_some() {
+            self.loops.count(node, cib.time);
         }
         self.forget_planned_fencing(node);
     }
 
     /// Drops the cause of a fencing that has become unnecessary.
     pub(in crate::cluster) fn forget_planned_fencing(&mut self, node: &str) {
-        self.additions.fencing_loops.planned.remove(node);
+        self.loops.planned.remove(node);
     }
 
     /// Called when a plan is complete. A node that is lost after it has gone back to work is not in a loop, so its
     /// earlier losses no longer count towards a hold.
-    pub(in crate::cluster) fn forgive_losses(&mut self) {
-        for (node, streaks) in &mut self.additions.fencing_loops.streaks {
-            if self.nodes.get(node).is_some_and(|record| record.online) {
+    pub(in crate::cluster) fn forgive_losses(&mut self, nodes: &Nodes) {
+        for (node, streaks) in &mut self.loops.streaks {
+            if nodes.is_online(node) {
                 let losses = streaks.iter_mut().filter(|streak| streak.cause == FencingCause::Lost);
                 losses.for_each(|streak| streak.strikes = 0);
             }
@@ -217,7 +220,7 @@ impl Cluster {
         primitives: Option<&BTreeSet<String>>,
         news: &mut Vec<What>,
     ) {
-        let loops = &mut self.additions.fencing_loops;
+        let loops = &mut self.loops;
         let Some(node) = &cleanup.node else { return };
         let Some(latest) = loops.streaks.get(node).and_then(|streaks| streaks.last()) else {
             return;
@@ -232,4 +235,19 @@ impl Cluster {
             news.push(What::Admitted { node: node.clone() });
         }
     }
+}
+
+fn ends_fencing_loops(cib: &Cib) -> bool {
+    cib.has(Feature::EndsFencingLoops)
+}
+
+/// Why a new plan fences a node, unless that does not count. The loss of a remote node is a failure of its
+/// connection, which has limits of its own.
+fn counted_cause(cib: &Cib, nodes: &Nodes, node: &str) -> Option<FencingCause> {
+    if !nodes.is_remote(node) {
+        return cause::cause(cib, node);
+    }
+    let is_up = nodes.is_in_phase(node, &Phase::Up);
+    let counts = is_up && !attributes::is_fencing_asked(cib, node);
+    counts.then(|| cause::failure_on(cib, node))?
 }

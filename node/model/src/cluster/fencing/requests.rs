@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 use lockstep_engine::graph::GraphAction;
 
-use crate::cluster::attributes::{self, TERMINATE};
+use super::Fencing;
+use crate::cluster::cib::Cib;
 use crate::cluster::command::PowerAction;
-use crate::cluster::event::What;
-use crate::cluster::status::fencing_request;
-use crate::cluster::{Cluster, Refusal, status};
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::nodes::Nodes;
+use crate::cluster::status::attributes::TERMINATE;
+use crate::cluster::status::{self, attributes, fencing_request};
 
 /// The meta attribute of a fencing that the engine has not planned itself.
 pub(crate) const UNFORESEEN: &str = "lockstep_unforeseen";
@@ -31,81 +33,90 @@ pub struct RequestResult {
 /// The latest result for each node.
 pub(in crate::cluster) type RequestResults = BTreeMap<String, RequestResult>;
 
-impl Cluster {
-    /// Whether a request to fence a node is pending.
-    pub fn is_fencing_requested(&self, node: &str) -> bool {
-        fencing_request::find(&self.cib, node).is_some()
+/// Lets the engine order the recovery of a member's resources after its fencing. Other nodes must not get the
+/// attribute: the engine would take them for fenced already.
+pub(in crate::cluster) fn show_request_to_engine(cib: &mut Cib, node: &str) {
+    if fencing_request::find(cib, node).is_some() && status::member_since(cib, node).is_some() {
+        attributes::set_transient(&mut cib.xml, node, TERMINATE, Some("true"));
     }
+}
 
-    /// The result of the latest request to fence a node that has ended.
-    pub fn request_result(&self, node: &str) -> Option<&RequestResult> {
-        self.additions.request_results.get(node)
-    }
-
-    pub(in crate::cluster) fn request_fencing(
-        &mut self,
-        node: String,
-        action: Option<PowerAction>,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        if status::node_id(&self.cib, &node).is_none() {
-            return Err(Refusal::UnknownNode(node));
-        }
-        let results = &mut self.additions.request_results;
-        results.retain(|node, _| status::node_id(&self.cib, node).is_some());
-        fencing_request::add(&mut self.cib, &node, action.map(PowerAction::name));
-        self.show_request_to_engine(&node);
-        status::bump(&mut self.cib, "num_updates");
-        self.interrupt(&format!("the fencing of {node} was requested"), news);
-        news.push(What::FencingRequested { node });
-        Ok(())
-    }
-
-    /// Lets the engine order the recovery of a member's resources after its fencing. Other nodes must not get the
-    /// attribute: the engine would take them for fenced already.
-    pub(in crate::cluster) fn show_request_to_engine(&mut self, node: &str) {
-        if self.is_fencing_requested(node) && status::member_since(&self.cib, node).is_some() {
-            attributes::set_transient(&mut self.cib, node, TERMINATE, Some("true"));
-        }
-    }
-
+impl Fencing {
     /// Ends the request that a successful fencing fulfils. A reboot does not fulfil a request for `off`.
-    pub(in crate::cluster) fn fulfil_request(&mut self, node: &str, action: &str, detail: &str) {
-        let Some(request) = fencing_request::find(&self.cib, node) else {
+    pub(in crate::cluster) fn fulfil_request(
+        &mut self,
+        cib: &mut Cib,
+        index: u64,
+        node: &str,
+        action: &str,
+        detail: &str,
+    ) {
+        let Some(request) = fencing_request::find(cib, node) else {
             return;
         };
         let off = PowerAction::Off.name();
         if request.action != Some(off) || action.eq_ignore_ascii_case(off) {
-            self.end_request(node, true, detail);
+            self.end_request(cib, index, node, true, detail);
         }
     }
 
     /// Counts a failed fencing against the request for its target, and ends the request after the last attempt.
     pub(in crate::cluster) fn count_failed_request(
         &mut self,
+        cib: &mut Cib,
+        nodes: &Nodes,
+        index: u64,
         node: &str,
         action: &GraphAction,
         detail: &str,
     ) {
-        let Some(failures) = fencing_request::count_failure(&mut self.cib, node) else {
+        let Some(failures) = fencing_request::count_failure(&mut cib.xml, node) else {
             return;
         };
-        if failures < self.possible_operators(node) && !self.gives_up_fencing(action) {
+        if failures < nodes.possible_operators(node) && !self.gives_up_fencing(cib, nodes, action) {
             return;
         }
-        self.end_request(node, false, detail);
-        attributes::set_transient(&mut self.cib, node, TERMINATE, None);
-        let is_online = self.nodes.get(node).is_some_and(|record| record.online);
+        self.end_request(cib, index, node, false, detail);
+        attributes::set_transient(&mut cib.xml, node, TERMINATE, None);
+        let is_online = nodes.is_online(node);
         // The attempts for a lost node go on.
-        if is_online || !status::is_expected(&self.cib, node) {
-            self.fencing_failures.remove(node);
+        if is_online || !status::is_expected(cib, node) {
+            self.failures.remove(node);
         }
     }
 
-    fn end_request(&mut self, node: &str, succeeded: bool, detail: &str) {
-        fencing_request::remove(&mut self.cib, node);
+    fn end_request(
+        &mut self,
+        cib: &mut Cib,
+        index: u64,
+        node: &str,
+        succeeded: bool,
+        detail: &str,
+    ) {
+        fencing_request::remove(&mut cib.xml, node);
         self.forget_planned_fencing(node);
-        let result = RequestResult { index: self.index, succeeded, detail: detail.to_owned() };
-        self.additions.request_results.insert(node.to_owned(), result);
+        let result = RequestResult { index, succeeded, detail: detail.to_owned() };
+        self.request_results.insert(node.to_owned(), result);
+    }
+
+    /// Ends an operator's request for fencing that was given up: the node keeps running, and would not be expected to be fenced
+    /// some time later.
+    pub(in crate::cluster) fn withdraw_request(
+        &mut self,
+        cib: &mut Cib,
+        nodes: &Nodes,
+        action: &GraphAction,
+    ) {
+        let Some(target) = action.node.as_ref().map(|node| node.name.as_str()) else {
+            return;
+        };
+        let is_online = nodes.is_online(target);
+        if cib.has(Feature::FencesOnRequest)
+            && is_online
+            && attributes::transient(cib, target, attributes::TERMINATE).is_some()
+        {
+            attributes::set_transient(&mut cib.xml, target, attributes::TERMINATE, None);
+            self.failures.remove(target);
+        }
     }
 }

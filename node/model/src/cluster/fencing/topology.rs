@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::parse::{Document, ElementId};
 use regex::bytes::RegexBuilder;
 
-use crate::cluster::{Cluster, attributes, status};
+use crate::cluster::cib::Cib;
+use crate::cluster::nodes::Nodes;
+use crate::cluster::status::{self, attributes};
 use crate::edit;
 
 /// The nodes that a level is for.
@@ -74,41 +76,23 @@ pub(crate) fn topology<'c>(cib: &'c Document, target: &str) -> Option<BTreeMap<u
 
 /// A permanent attribute by which a level selects a node.
 pub(in crate::cluster) struct Selector {
-    node: String,
-    name: String,
-    value: String,
+    pub(in crate::cluster) node: String,
+    pub(in crate::cluster) name: String,
+    pub(in crate::cluster) value: String,
 }
 
-impl Cluster {
-    /// The attributes on which the fencing of nodes depends.
-    pub(in crate::cluster) fn selectors(&self) -> Vec<Selector> {
-        let cib = &self.cib;
-        let mut found = Vec::new();
-        for name in
-            BTreeSet::from_iter(all_levels(cib).filter_map(|it| cib.attr(it, "target-attribute")))
-        {
-            found.extend(self.lives.keys().filter_map(|node| {
-                let value = attributes::permanent(cib, node, name)?.into();
-                Some(Selector { node: node.clone(), name: name.into(), value })
-            }));
-        }
-        found
+/// The attributes on which the fencing of nodes depends.
+pub(in crate::cluster) fn selectors(cib: &Cib, nodes: &Nodes) -> Vec<Selector> {
+    let mut found = Vec::new();
+    for name in
+        BTreeSet::from_iter(all_levels(cib).filter_map(|it| cib.attr(it, "target-attribute")))
+    {
+        found.extend(nodes.lives.keys().filter_map(|node| {
+            let value = attributes::permanent(cib, node, name)?.into();
+            Some(Selector { node: node.clone(), name: name.into(), value })
+        }));
     }
-
-    /// Gives these attributes back to the nodes that stay although a new configuration lacks them. Without its levels, one
-    /// of a node's two supplies would count as its fencing.
-    pub(in crate::cluster) fn restore_selectors(&mut self, selectors: &[Selector]) {
-        for Selector { node, name, value } in selectors {
-            let stays = if self.is_remote(node) {
-                !self.is_connection_deleted(node) || self.is_lost_with_services(node)
-            } else {
-                status::listed(&self.cib, node).is_some()
-            };
-            if stays {
-                attributes::set_permanent(&mut self.cib, node, name, Some(value));
-            }
-        }
-    }
+    found
 }
 
 impl Selector {

@@ -90,80 +90,55 @@ pub enum Feature {
     /// A lost node is fenced, even if it has the attribute `shutdown` or `terminate`.
     FencesDespiteAttributes,
     /// Each node has a [life](crate::cluster::life), which says whether anything may still run there.
-    #[doc(hidden)]
     HasLives,
     /// A plan goes on after a failed notification, and another plan follows one that has erased a history or failures.
-    #[doc(hidden)]
     JudgesOutcomesByKind,
     /// A plan may be made while actions of earlier ones are running.
-    #[doc(hidden)]
     Overtakes,
     /// A service that only a recurring monitor has missed may still run.
-    #[doc(hidden)]
     DoubtsMonitors,
     /// Another plan follows at once if a completed one has left work.
-    #[doc(hidden)]
     FollowsUp,
     /// Saved plans without actions are dropped before older ones with actions.
-    #[doc(hidden)]
     DropsRoutinePlans,
     /// A node that keeps dropping out is emptied.
-    #[doc(hidden)]
     AvoidsUnsteadyNodes,
     /// The cluster's certificate authority can be replaced.
-    #[doc(hidden)]
     RotatesAuthority,
     /// The history of the configuration says who has begun a rolling restart.
-    #[doc(hidden)]
     RecordsRollouts,
     /// A new cluster moves a service that keeps failing.
-    #[doc(hidden)]
     PresetsThreshold,
     /// A plan sets the cluster's time back if that is ahead.
-    #[doc(hidden)]
     CorrectsTime,
     /// A resource that can migrate is probed on all nodes before it is recovered.
-    #[doc(hidden)]
     LooksBeforeRecovery,
     /// A node is unfenced again if a device has changed since, or was added.
-    #[doc(hidden)]
     UnfencesAfterChanges,
     /// The option `placement-strategy` can be `fit`.
-    #[doc(hidden)]
     PlacesToFit,
     /// An inquiry only counts a failed probe on an uninvolved node if `strict-inquiries` asks for that.
-    #[doc(hidden)]
     SparesBystanders,
     /// `placement-strategy=fit` only gives a half-broken node what fits nowhere else.
-    #[doc(hidden)]
     PacksAroundBadNodes,
     /// The defaults for failures ban no node that a service needs, and move no running service. Cures can be switched off.
-    #[doc(hidden)]
     CuresWithCare,
     /// A member keeps the connection to a guest whose machine runs on another node.
-    #[doc(hidden)]
     KeepsNestedGuests,
     /// A stop inside a guest does not wait for the end of that guest's connection.
-    #[doc(hidden)]
     StopsInsideGuestsFirst,
     /// A remote node or guest does not become a member by the deletion of its resource.
-    #[doc(hidden)]
     ForgetsFormerGuests,
     /// A service with the option `container` counts as running while its state is unknown, because it is never probed.
-    #[doc(hidden)]
     KeepsLaunchedServices,
     /// No service is started, promoted or migrated without a claim in the ledger.
-    #[doc(hidden)]
     KeepsClaims,
     /// A log that may be old trusts no absence of a node.
-    #[doc(hidden)]
     DoubtsOldLogs,
     /// Colocations and the instances of plain clones only make a plan wait on the nodes concerned, and an optional
     /// colocation holds no recovery back.
-    #[doc(hidden)]
     DependsByNode,
     /// A change of the configuration can have a message.
-    #[doc(hidden)]
     KeepsMessages,
 }
 

@@ -5,65 +5,35 @@
 //! executor as a tenure.
 
 use super::feature::Feature;
+use crate::cluster::Cluster;
 use crate::cluster::event::What;
-use crate::cluster::life::{Life, Phase, Spared};
-use crate::cluster::nodes::hidden_attributes;
+use crate::cluster::fencing::requests::show_request_to_engine;
+use crate::cluster::life::{Life, Spared};
+use crate::cluster::nodes::{NodeRecord, hidden_attributes};
 use crate::cluster::plans::policy::Reached;
-use crate::cluster::{Cluster, NodeRecord, Refusal, attributes, status};
-use crate::orders::tenure::Tenant;
+use crate::cluster::refusal::Refusal;
+use crate::cluster::status::{self, attributes};
 
 impl Cluster {
-    /// The life that a node's record and the CIB amount to.
-    pub(in crate::cluster) fn derive_life(&self, node: &str) -> Option<Life> {
-        let record = self.nodes.get(node)?;
-        let phase = if record.online {
-            Phase::Up
-        } else if status::is_expected(&self.cib, node)
-            || status::is_remote_state(&self.cib, node)
-            || self.is_remote(node)
-        {
-            Phase::Lost
-        } else if self.is_fenced_by_history(node) {
-            Phase::Fenced
-        } else {
-            Some(self.known_services(node))
-                .filter(|all| !all.is_empty())
-                .map_or(Phase::Down, Phase::Parked)
-        };
-        let tenant = Tenant { journal: record.journal, process: record.incarnation, tenure: None };
-        Some(Life::new(tenant, phase, self.joined_after.get(node).copied().unwrap_or(0)))
-    }
-
-    /// A fencing deletes a node's history. So does a departure at level 2, or a configuration without the node.
-    fn is_fenced_by_history(&self, node: &str) -> bool {
-        Feature::KeepsHistory.is_in(self.versions.level())
-            && status::find_state(&self.cib, node).is_some()
-            && !status::has_history(&self.cib, node)
-    }
-
     /// Gives each node its life, when the group reaches level 6.
     pub(in crate::cluster) fn derive_lives(&mut self) {
         let with_spared = |node: &String| {
-            let life = self.derive_life(node)?;
+            let life = self.occupancy().derive_life(node)?;
             // An older controller disarms its watchdog without a word about these.
-            let relies = life.phase.is_open() && self.may_reset_itself(node);
-            let services = if relies { self.unmanaged_services(node) } else { Default::default() };
+            let relies = life.phase.is_open() && self.cib.may_reset_itself(node);
+            let services =
+                if relies { self.occupancy().unmanaged_services(node) } else { Default::default() };
             Some((node.clone(), Life { spared: Spared { as_of: 0, services }, ..life }))
         };
-        self.lives = self.nodes.keys().filter_map(with_spared).collect();
-        self.joined_after.clear();
+        self.nodes.lives = self.nodes.records.keys().filter_map(with_spared).collect();
+        self.nodes.joined_after.clear();
         // These levels stop expecting a node at its last order. From now on, only its sign-off counts.
-        for (node, _) in self.nodes.iter().filter(|(_, record)| record.online) {
-            status::expect_again(&mut self.cib, node);
+        for (node, _) in self.nodes.records.iter().filter(|(_, record)| record.online) {
+            status::expect_again(&mut self.cib.xml, node);
         }
-        for node in self.derived.remote_nodes.keys() {
-            status::member_is_remote(&mut self.cib, node);
+        for node in self.nodes.remote.keys() {
+            status::member_is_remote(&mut self.cib.xml, node);
         }
-    }
-
-    pub(in crate::cluster) fn is_online_or_expected(&self, node: &str) -> bool {
-        self.nodes.get(node).is_some_and(|record| record.online)
-            || status::is_expected(&self.cib, node)
     }
 
     pub(in crate::cluster) fn node_up(
@@ -74,10 +44,10 @@ impl Cluster {
         acknowledged: u64,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        let known = self.nodes.get(&node);
+        let known = self.nodes.records.get(&node);
         let has_joined =
             known.is_some_and(|known| known.online && known.incarnation == incarnation);
-        if has_joined || self.is_held(&node) {
+        if has_joined || self.fencing.is_held(&node) {
             return Err(Refusal::Superseded);
         }
         let fresh = known.is_none_or(|known| known.incarnation != incarnation);
@@ -86,38 +56,41 @@ impl Cluster {
             Some(known) if known.journal == journal => known.applied,
             _ => acknowledged,
         };
-        let remote = self.is_remote(&node);
-        if Feature::ForgetsUnlistedNodes.is_in(self.versions.level()) {
+        let remote = self.nodes.is_remote(&node);
+        if self.cib.has(Feature::ForgetsUnlistedNodes) {
             // An earlier level may have left some.
-            status::forget_unlisted(&mut self.cib);
+            status::forget_unlisted(&mut self.cib.xml);
         }
-        let (id, new) =
-            if remote { (node.clone(), false) } else { status::ensure_node(&mut self.cib, &node) };
+        let (id, new) = if remote {
+            (node.clone(), false)
+        } else {
+            status::ensure_node(&mut self.cib.xml, &node)
+        };
         if new {
-            self.configuration_changed(news);
+            self.cib.configuration_changed(news);
         }
         if fresh {
-            self.count_restart(&node);
-            self.before_forgetting(&node, news);
-            self.joined_after.insert(node.clone(), self.planned);
+            self.fencing.count_restart(&self.cib, &self.plans, &node);
+            self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, &node, news);
+            self.nodes.joined_after.insert(node.clone(), self.plans.planned);
         }
         // Orders that were under way there have ended. A plan may be waiting for this even if there
         // were none.
-        let is_news = !remote || fresh && self.connection(&node).is_some();
+        let is_news = !remote || fresh && self.cib.connection(&node).is_some();
         match remote {
-            true if fresh => status::forget_node(&mut self.cib, &node),
+            true if fresh => status::forget_node(&mut self.cib.xml, &node),
             true => {}
-            false => status::node_joined(&mut self.cib, &id, &node, self.clock, fresh),
+            false => status::node_joined(&mut self.cib.xml, &id, &node, self.cib.time, fresh),
         }
-        attributes::take_back(&mut self.cib, &node, !fresh);
-        if Feature::FencesDespiteAttributes.is_in(self.versions.level()) {
-            attributes::show_excuses(&mut self.cib, &node);
+        attributes::take_back(&mut self.cib.xml, &node, !fresh);
+        if self.cib.has(Feature::FencesDespiteAttributes) {
+            attributes::show_excuses(&mut self.cib.xml, &node);
         }
-        hidden_attributes::forget(&mut self.cib, &node);
-        self.show_request_to_engine(&node);
+        hidden_attributes::forget(&mut self.cib.xml, &node);
+        show_request_to_engine(&mut self.cib, &node);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };
-        self.nodes.insert(node.clone(), record);
-        self.fencing_failures.remove(&node);
+        self.nodes.records.insert(node.clone(), record);
+        self.fencing.failures.remove(&node);
         if is_news {
             self.interrupt(&format!("node {node} came up"), news);
         }
@@ -135,7 +108,7 @@ impl Cluster {
         clean: bool,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        let Some(record) = self.nodes.get_mut(node) else {
+        let Some(record) = self.nodes.records.get_mut(node) else {
             return Err(Refusal::UnknownNode(node.to_owned()));
         };
         if !record.online || record.incarnation != incarnation {
@@ -143,13 +116,13 @@ impl Cluster {
         }
         record.online = false;
         let id = record.id.clone();
-        hidden_attributes::forget(&mut self.cib, node);
+        hidden_attributes::forget(&mut self.cib.xml, node);
         self.suspect_open_starts(node);
-        if self.is_remote(node) {
+        if self.nodes.is_remote(node) {
             news.push(What::NodeLost { node: node.to_owned(), clean });
             // A virtual machine restarts for that, so it gets time until its connection is checked
             // again. A container only lives as long as its executor.
-            if self.derived.remote_nodes.get(node) != Some(&Reached::Guest) {
+            if self.nodes.remote.get(node) != Some(&Reached::Guest) {
                 self.connection_lost(node, news);
             }
             self.give_up_on(node, news);
@@ -157,25 +130,32 @@ impl Cluster {
         }
         // Resources that are unmanaged or in maintenance continue, although the cluster no longer
         // monitors them.
-        let keeps = !clean || Feature::KeepsHistory.is_in(self.versions.level());
-        let looks_again = !keeps && self.before_forgetting(node, news);
+        let keeps = !clean || self.cib.has(Feature::KeepsHistory);
+        let looks_again = !keeps
+            && self.migrations.before_forgetting(
+                &mut self.cib,
+                &self.plans,
+                &self.nodes,
+                node,
+                news,
+            );
         if keeps {
-            self.note_open_migrations(node);
+            self.migrations.note_open_migrations(&mut self.cib, &self.plans, node);
         }
-        if !clean && Feature::AttributesComeBack.is_in(self.versions.level()) {
-            attributes::put_aside(&mut self.cib, node);
+        if !clean && self.cib.has(Feature::AttributesComeBack) {
+            attributes::put_aside(&mut self.cib.xml, node);
         }
         if keeps {
-            status::node_is_gone(&mut self.cib, &id, node, clean)
+            status::node_is_gone(&mut self.cib.xml, &id, node, clean)
         } else {
-            status::node_left(&mut self.cib, &id, node, clean)
+            status::node_left(&mut self.cib.xml, &id, node, clean)
         }
-        if clean && Feature::MarksDepartures.is_in(self.versions.level()) {
-            status::mark_departure(&mut self.cib, node);
+        if clean && self.cib.has(Feature::MarksDepartures) {
+            status::mark_departure(&mut self.cib.xml, node);
         }
-        status::bump(&mut self.cib, "num_updates");
+        status::bump(&mut self.cib.xml, "num_updates");
         news.push(What::NodeLost { node: node.to_owned(), clean });
-        if clean && !looks_again && self.leaves_as_planned(node) {
+        if clean && !looks_again && self.plans.leaves_as_planned(node) {
             return Ok(());
         }
         self.interrupt(&format!("node {node} {}", if clean { "left" } else { "was lost" }), news);
@@ -189,8 +169,8 @@ impl Cluster {
         operation: &str,
         news: &mut Vec<What>,
     ) {
-        self.is_fenced(node, operation, news);
-        if let Some(record) = self.nodes.get_mut(node) {
+        self.show_as_fenced(node, operation, news);
+        if let Some(record) = self.nodes.records.get_mut(node) {
             record.online = false;
         }
     }

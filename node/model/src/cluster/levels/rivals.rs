@@ -14,9 +14,9 @@ use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 
+use crate::cluster::Cluster;
 use crate::cluster::plans::action::{is_on, meta};
-use crate::cluster::status::Presence;
-use crate::cluster::{Cluster, base_name, status};
+use crate::cluster::status::{self, Presence, base_name};
 
 /// What a failed probe on a member says about the role of its instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,15 +37,16 @@ impl Cluster {
     ) -> Option<&str> {
         let is_start = action.to_task() == Task::Start;
         // A node has one instance of a name at most.
-        let limit = limit_of(action).filter(|limit| !is_start || *limit < self.lives.len())?;
+        let limit =
+            limit_of(action).filter(|limit| !is_start || *limit < self.nodes.lives.len())?;
         // The search reads all histories of a node. On members, the engine orders single resources strictly.
         let is_single = is_start && meta(action, "clone").is_none();
         let rivals_on = |node| self.rivals_on(node, action, failed_probes).map(move |_| node);
-        let nodes = self.lives.keys().map(String::as_str);
-        let nodes = nodes.filter(|node| !is_single || self.is_remote(node));
+        let nodes = self.nodes.lives.keys().map(String::as_str);
+        let nodes = nodes.filter(|node| !is_single || self.nodes.is_remote(node));
         let rivals = Vec::from_iter(nodes.flat_map(rivals_on));
         let first = *rivals.first()?;
-        let plan = self.transition.iter();
+        let plan = self.plans.transition.iter();
         let due = plan.flat_map(|plan| plan.ready().map(|at| plan.action(at))).filter(|it| {
             let is_same = (&it.key, &it.node) == (&action.key, &action.node);
             let is_counted = is_start && rivals.iter().any(|node| is_on(it, node));
@@ -59,10 +60,11 @@ impl Cluster {
     }
 
     /// Whether the engine overlooks an instance, or its role.
-    fn is_unseen(&self, node: &str, presence: Presence) -> bool {
-        let is_misread = self.is_guest(node) || self.is_remote(node) && presence.is_unknown();
+    pub(in crate::cluster) fn is_unseen(&self, node: &str, presence: Presence) -> bool {
+        let is_misread =
+            self.nodes.is_guest(node) || self.nodes.is_remote(node) && presence.is_unknown();
         presence == Presence::Unprobed
-            || is_misread && !self.can_answer(node)
+            || is_misread && !self.nodes.can_answer(&self.cib, node)
             || presence.failed_stop().is_some_and(|stop| stop.may_be_promoted)
     }
 
@@ -75,13 +77,13 @@ impl Cluster {
     ) -> impl Iterator<Item = Presence> {
         let (cib, is_start) = (&self.cib, action.to_task() == Task::Start);
         // Without fencing, a node that is silent counts as empty.
-        let counts = self.may_run_services(node)
-            && (self.can_answer(node) || self.accounts_for(node))
+        let counts = self.occupancy().may_run_services(node)
+            && (self.nodes.can_answer(&self.cib, node) || self.occupancy().accounts_for(node))
             && !(is_start && is_on(action, node));
         let state = status::find_state(cib, node).filter(|_| counts).into_iter();
         let histories = state.flat_map(|state| status::histories(cib, state));
         let competing = histories.filter(|(name, _)| competes(name, action));
-        competing.map(|(_, history)| self.presence_in(history)).filter(move |it| {
+        competing.map(|(_, history)| self.cib.presence_in(history)).filter(move |it| {
             let is_unseen = self.is_unseen(node, *it)
                 || failed_probes == FailedProbes::ProveNothing
                     && !is_start
@@ -93,7 +95,7 @@ impl Cluster {
                 it.may_be_promoted() || is_unseen && has_unknown_role
             };
             // For an instance that the engine sees, `requires` decides whether anything waits for its fencing.
-            may_have_role && (is_unseen || !self.is_to_be_fenced(node))
+            may_have_role && (is_unseen || !self.plans.is_to_be_fenced(node))
         })
     }
 }

@@ -31,18 +31,15 @@ use crate::cluster::status;
 pub const FIRST: u16 = 2;
 
 /// The lowest level at which a leader manages services. Logs of lower levels are only replayed.
-#[doc(hidden)]
 pub const OLDEST_RUNNING: u16 = 6;
 
 /// Whether an operator holds the level. That is an option, because older controllers have to replicate it. The level
 /// never falls, so a mistyped value holds it, too.
-#[doc(hidden)]
 pub fn is_held(cib: &Document) -> bool {
     status::option(cib, HOLD).is_some_and(|value| boolean(value) != Some(false))
 }
 
 /// The name of that option.
-#[doc(hidden)]
 pub const HOLD: &str = "hold-level";
 
 /// The versions of commands that the voters understand.
@@ -106,7 +103,6 @@ impl Versions {
     }
 
     /// A copy for people to read, with further versions of controllers, and the same level.
-    #[doc(hidden)]
     #[must_use]
     pub fn with(mut self, versions: impl IntoIterator<Item = (ControllerId, u16)>) -> Self {
         self.said.extend(versions);

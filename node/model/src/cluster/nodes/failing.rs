@@ -19,10 +19,11 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 
 use super::cure_policy::CurePolicy;
+use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::prospects::Prospects;
-use crate::cluster::status::failures::{self, CORRECTION, INFINITY, TOP_UP};
-use crate::cluster::{Cluster, attributes, base_name, status};
+use crate::cluster::status::failures::{self, CORRECTION, TOP_UP};
+use crate::cluster::status::{self, attributes, base_name};
 use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};
 
 /// Upper bound on the engine's runs for one list of changes. The changes that are left over are not made.
@@ -53,102 +54,99 @@ pub(in crate::cluster) struct Change {
     to: Option<String>,
 }
 
-impl Cluster {
-    /// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
-    /// let them expire.
-    pub(in crate::cluster) fn avoid_failures(&mut self, now: Timestamp) -> Vec<Change> {
-        let corrected = remove_corrections(&mut self.cib);
-        let all = notable_failures(&self.cib, now);
-        let read = || lockstep_engine::Cluster::read(&self.cib, now).ok();
-        let Some(read) = all.first().and_then(|_| guarded(read).flatten()) else {
-            return Vec::new();
+/// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
+/// let them expire.
+pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<Change> {
+    let corrected = remove_corrections(&mut cib.xml);
+    let all = notable_failures(cib, now);
+    let read = || lockstep_engine::Cluster::read(cib, now).ok();
+    let Some(read) = all.first().and_then(|_| guarded(read).flatten()) else {
+        return Vec::new();
+    };
+    let may_ban = CurePolicy::of(cib) == CurePolicy::Act;
+    let (mut bans, mut bans_of_instances, mut expiries) = (Vec::new(), Vec::new(), Vec::new());
+    for failures in &all {
+        let Some(resource) = failures.resource_in(&read.state) else { continue };
+        let is_preset = |name| is_preset(cib, &read.state, resource, name);
+        let (is_soft, is_held) = (is_preset("migration-threshold"), is_preset("failure-timeout"));
+        let threshold = threshold_for_moves(&read.state, resource);
+        let ban = match threshold {
+            _ if is_soft && (THRESHOLD..failures::INFINITY).contains(&failures.count) => {
+                Some(failures.ban())
+            }
+            Some(threshold) if failures.is_unanswered => Some(failures.early_ban(threshold)),
+            _ => None,
         };
-        let may_ban = CurePolicy::of(&self.cib) == CurePolicy::Act;
-        let (mut bans, mut bans_of_instances, mut expiries) = (Vec::new(), Vec::new(), Vec::new());
-        for failures in &all {
-            let Some(resource) = failures.resource_in(&read.state) else { continue };
-            let is_preset = |name| is_preset(&self.cib, &read.state, resource, name);
-            let (is_soft, is_held) =
-                (is_preset("migration-threshold"), is_preset("failure-timeout"));
-            let threshold = threshold_for_moves(&read.state, resource);
-            let ban = match threshold {
-                _ if is_soft && (THRESHOLD..INFINITY).contains(&failures.count) => {
-                    Some(failures.ban())
-                }
-                Some(threshold) if failures.is_unanswered => Some(failures.early_ban(threshold)),
-                _ => None,
-            };
-            let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
-            ban.iter().chain(&expiry).for_each(|change| change.undo(&mut self.cib));
-            expiries.extend(expiry);
-            let Some(ban) = ban else { continue };
-            // The end of a ban that is in force could move a healthy service back.
-            let is_in_force = match failures.standing(&read.state) {
-                Standing::Works => continue,
-                Standing::Failed => false,
-                Standing::Absent => {
-                    !failures.is_unanswered
-                        && !corrected.contains(&(ban.node.clone(), ban.name.clone()))
-                }
-            };
-            match threshold {
-                _ if !may_ban && !is_in_force => {}
-                Some(_) => bans.push(ban),
-                None => bans_of_instances.push((ban, is_in_force)),
+        let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
+        ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
+        expiries.extend(expiry);
+        let Some(ban) = ban else { continue };
+        // The end of a ban that is in force could move a healthy service back.
+        let is_in_force = match failures.standing(&read.state) {
+            Standing::Works => continue,
+            Standing::Failed => false,
+            Standing::Absent => {
+                !failures.is_unanswered
+                    && !corrected.contains(&(ban.node.clone(), ban.name.clone()))
             }
-        }
-        self.make_harmless(&bans, now, Prospects::keep_the_services_of);
-        self.ban_instances(&bans_of_instances, now);
-        expiries
-    }
-
-    /// Makes the bans that leave each clone its majority, and that are already in force or move something.
-    fn ban_instances(&mut self, bans: &[(Change, bool)], now: Timestamp) {
-        if bans.is_empty() {
-            return;
-        }
-        let without_bans = self.policy.prospects(&self.cib, now);
-        let mut latest = None;
-        for (ban, is_in_force) in bans.iter().take(TRIALS) {
-            ban.make(&mut self.cib);
-            let with_ban = self.policy.prospects(&self.cib, now);
-            let moves = with_ban.have_new_places(latest.as_ref().unwrap_or(&without_bans));
-            if with_ban.are_as_good_as(&without_bans) && (*is_in_force || moves) {
-                latest = Some(with_ban);
-            } else {
-                ban.undo(&mut self.cib);
-            }
+        };
+        match threshold {
+            _ if !may_ban && !is_in_force => {}
+            Some(_) => bans.push(ban),
+            None => bans_of_instances.push((ban, is_in_force)),
         }
     }
+    make_harmless(cib, &bans, now, Prospects::keep_the_services_of);
+    ban_instances(cib, &bans_of_instances, now);
+    expiries
+}
 
-    /// Lets the failures expire whose end moves no service.
-    pub(in crate::cluster) fn expire_failures(&mut self, expiries: &[Change], now: Timestamp) {
-        self.make_harmless(expiries, now, Prospects::keep_the_places_of);
+/// Makes the bans that leave each clone its majority, and that are already in force or move something.
+fn ban_instances(cib: &mut Cib, bans: &[(Change, bool)], now: Timestamp) {
+    if bans.is_empty() {
+        return;
     }
-
-    /// Makes as many changes as the services allow, and prefers the first ones.
-    fn make_harmless(
-        &mut self,
-        changes: &[Change],
-        now: Timestamp,
-        is_harmless: fn(&Prospects, &Prospects) -> bool,
-    ) {
-        if changes.is_empty() {
-            return;
+    let without_bans = cib.prospects(now);
+    let mut latest = None;
+    for (ban, is_in_force) in bans.iter().take(TRIALS) {
+        ban.make(&mut cib.xml);
+        let with_ban = cib.prospects(now);
+        let moves = with_ban.have_new_places(latest.as_ref().unwrap_or(&without_bans));
+        if with_ban.are_as_good_as(&without_bans) && (*is_in_force || moves) {
+            latest = Some(with_ban);
+        } else {
+            ban.undo(&mut cib.xml);
         }
-        let before = self.policy.prospects(&self.cib, now);
-        let mut open = vec![changes];
-        for _ in 0..TRIALS {
-            let Some(part) = open.pop() else { return };
-            part.iter().for_each(|change| change.make(&mut self.cib));
-            if is_harmless(&self.policy.prospects(&self.cib, now), &before) {
-                continue;
-            }
-            part.iter().for_each(|change| change.undo(&mut self.cib));
-            if part.len() > 1 {
-                let (first, second) = part.split_at(part.len() / 2);
-                open.extend([second, first]);
-            }
+    }
+}
+
+/// Lets the failures expire whose end moves no service.
+pub(in crate::cluster) fn expire_failures(cib: &mut Cib, expiries: &[Change], now: Timestamp) {
+    make_harmless(cib, expiries, now, Prospects::keep_the_places_of);
+}
+
+/// Makes as many changes as the services allow, and prefers the first ones.
+fn make_harmless(
+    cib: &mut Cib,
+    changes: &[Change],
+    now: Timestamp,
+    is_harmless: fn(&Prospects, &Prospects) -> bool,
+) {
+    if changes.is_empty() {
+        return;
+    }
+    let before = cib.prospects(now);
+    let mut open = vec![changes];
+    for _ in 0..TRIALS {
+        let Some(part) = open.pop() else { return };
+        part.iter().for_each(|change| change.make(&mut cib.xml));
+        if is_harmless(&cib.prospects(now), &before) {
+            continue;
+        }
+        part.iter().for_each(|change| change.undo(&mut cib.xml));
+        if part.len() > 1 {
+            let (first, second) = part.split_at(part.len() / 2);
+            open.extend([second, first]);
         }
     }
 }
@@ -205,7 +203,7 @@ fn is_preset(cib: &Document, state: &State, resource: &Resource, name: &str) -> 
 }
 
 /// The `migration-threshold` of a resource, if it has one and can move. An instance of a clone would only stop.
-pub(in crate::cluster) fn threshold_for_moves(state: &State, resource: &Resource) -> Option<u64> {
+pub(super) fn threshold_for_moves(state: &State, resource: &Resource) -> Option<u64> {
     let resources = &state.resources;
     let mut parents = std::iter::successors(resource.parent, |id| resources[*id].parent);
     let can_move = parents.all(|id| matches!(resources[id].variant, Variant::Group(_)));

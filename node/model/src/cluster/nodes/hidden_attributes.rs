@@ -11,9 +11,9 @@
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places::{child_or_new, node_states, remove_children};
 
-use crate::cluster::event::What;
-use crate::cluster::status::{self, find_state};
-use crate::cluster::{Cluster, Refusal, attributes};
+use crate::cluster::cib::Cib;
+use crate::cluster::refusal::Refusal;
+use crate::cluster::status::{self, attributes, find_state};
 use crate::edit::nvpairs;
 
 const HIDDEN: &str = "attributes_held_back";
@@ -47,7 +47,7 @@ pub fn delayed(cib: &Document) -> impl Iterator<Item = (&str, u64)> {
     pairs.filter_map(|pair| Some((cib.attr(pair, "name")?, cib.attr(pair, "delay")?.parse().ok()?)))
 }
 
-fn hidden(cib: &Document, node: &str, name: &str) -> Option<ElementId> {
+pub(in crate::cluster) fn hidden(cib: &Document, node: &str, name: &str) -> Option<ElementId> {
     nvpairs::find(cib, cib.child(find_state(cib, node)?, HIDDEN)?, name)
 }
 
@@ -65,64 +65,33 @@ pub(in crate::cluster) fn forget_one(cib: &mut Document, node: &str, name: &str)
     }
 }
 
-impl Cluster {
-    /// Hides a value from the engine: until it is released if there is a delay, otherwise
-    /// permanently.
-    pub(in crate::cluster) fn hold_attribute(
-        &mut self,
-        node: &str,
-        name: &str,
-        value: Option<&str>,
-        delay_ms: Option<u64>,
-    ) -> Result<(), Refusal> {
-        let state = find_state(&self.cib, node);
-        let Some(state) = state.filter(|_| status::node_id(&self.cib, node).is_some()) else {
-            return Err(Refusal::UnknownNode(node.to_owned()));
-        };
-        let is_back = delay_ms.is_some() && attributes::transient(&self.cib, node, name) == value;
-        if is_back || (delay_ms.is_none() && value.is_none()) {
-            forget_one(&mut self.cib, node, name);
-            return Ok(());
-        }
-        let list = child_or_new(&mut self.cib, state, HIDDEN);
-        let pair = nvpairs::find_or_new(&mut self.cib, list, name);
-        let delay = delay_ms.map(|ms| ms.to_string());
-        for (key, text) in [("value", value), ("delay", delay.as_deref())] {
-            match (text, self.cib.find_name(key)) {
-                (Some(text), _) => self.cib.set_attr(pair, key, text),
-                (None, Some(key)) => drop(self.cib.remove_attr(pair, key)),
-                (None, None) => {}
-            }
-        }
-        Ok(())
+/// Hides a value from the engine: until it is released if there is a delay, otherwise
+/// permanently.
+pub(in crate::cluster) fn hold_attribute(
+    cib: &mut Cib,
+    node: &str,
+    name: &str,
+    value: Option<&str>,
+    delay_ms: Option<u64>,
+) -> Result<(), Refusal> {
+    let state = find_state(cib, node);
+    let Some(state) = state.filter(|_| status::node_id(cib, node).is_some()) else {
+        return Err(Refusal::UnknownNode(node.to_owned()));
+    };
+    let is_back = delay_ms.is_some() && attributes::transient(cib, node, name) == value;
+    if is_back || (delay_ms.is_none() && value.is_none()) {
+        forget_one(&mut cib.xml, node, name);
+        return Ok(());
     }
-
-    /// Shows the engine the delayed values of an attribute, for all nodes at once.
-    pub(in crate::cluster) fn release_attribute(
-        &mut self,
-        name: &str,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        let nodes: Vec<String> = self.nodes.keys().cloned().collect();
-        let mut changed = Vec::new();
-        for node in nodes {
-            let pair = hidden(&self.cib, &node, name);
-            let Some(pair) = pair.filter(|pair| self.cib.attr(*pair, "delay").is_some()) else {
-                continue;
-            };
-            let value = self.cib.attr(pair, "value").map(str::to_owned);
-            self.cib.remove(pair);
-            if attributes::set_transient(&mut self.cib, &node, name, value.as_deref()) {
-                let name = name.to_owned();
-                changed.push(What::Attribute { node, name, value });
-            }
+    let list = child_or_new(&mut cib.xml, state, HIDDEN);
+    let pair = nvpairs::find_or_new(&mut cib.xml, list, name);
+    let delay = delay_ms.map(|ms| ms.to_string());
+    for (key, text) in [("value", value), ("delay", delay.as_deref())] {
+        match (text, cib.find_name(key)) {
+            (Some(text), _) => cib.xml.set_attr(pair, key, text),
+            (None, Some(key)) => drop(cib.xml.remove_attr(pair, key)),
+            (None, None) => {}
         }
-        if changed.is_empty() {
-            return Err(Refusal::Superseded);
-        }
-        status::bump(&mut self.cib, "num_updates");
-        self.interrupt(&format!("attribute {name} changed"), news);
-        news.extend(changed);
-        Ok(())
     }
+    Ok(())
 }

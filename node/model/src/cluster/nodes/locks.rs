@@ -4,63 +4,62 @@
 
 use lockstep_engine::graph::GraphAction;
 
+use super::Nodes;
+use crate::cluster::cib::Cib;
 use crate::cluster::plans::kind::Kind;
-use crate::cluster::{Cluster, status};
+use crate::cluster::status;
 use crate::orders::{AgentName, Outcome, ResultCode};
 
 /// The attribute of a history with the time of the shutdown.
 const LOCK: &str = "shutdown-lock";
 
 /// A resource that waits for a node.
-pub(super) struct Lock {
+pub(in crate::cluster) struct Lock {
     resource: String,
     agent: AgentName,
     since: String,
 }
 
-impl Cluster {
-    /// After a result was recorded: keeps the action's lock while its service is stopped, and ends it otherwise.
-    pub(in crate::cluster) fn record_lock(
-        &mut self,
-        node: &str,
-        resource: &str,
-        action: &GraphAction,
-        outcome: &Outcome,
-    ) {
-        let since = action.shutdown_lock.filter(|_| self.has_lives());
-        let Some((since, history)) = since.zip(status::resource_history(&self.cib, node, resource))
-        else {
-            return;
-        };
-        let is_stopped = matches!(
-            (Kind::of(action), outcome.code),
-            (Kind::Stop, ResultCode::OK) | (Kind::Probe, ResultCode::NOT_RUNNING)
-        );
-        self.cib.set_attr(history, LOCK, &if is_stopped { since } else { 0 }.to_string());
-    }
+/// After a result was recorded: keeps the action's lock while its service is stopped, and ends it otherwise.
+pub(in crate::cluster) fn record_lock(
+    cib: &mut Cib,
+    node: &str,
+    resource: &str,
+    action: &GraphAction,
+    outcome: &Outcome,
+) {
+    let since = action.shutdown_lock.filter(|_| cib.has_lives());
+    let Some((since, history)) = since.zip(status::resource_history(cib, node, resource)) else {
+        return;
+    };
+    let is_stopped = matches!(
+        (Kind::of(action), outcome.code),
+        (Kind::Stop, ResultCode::OK) | (Kind::Probe, ResultCode::NOT_RUNNING)
+    );
+    cib.xml.set_attr(history, LOCK, &if is_stopped { since } else { 0 }.to_string());
+}
 
-    /// The locks in a node's history.
-    pub(super) fn locks_on(&self, node: &str) -> Vec<Lock> {
-        let cib = &self.cib;
-        let state = status::find_state(cib, node).into_iter();
-        let locks =
-            state.flat_map(|state| status::histories(cib, state)).filter_map(|(name, it)| {
-                let since = cib.attr(it, LOCK).filter(|since| *since != "0")?.to_owned();
-                Some(Lock { resource: name.to_owned(), agent: status::agent_of(cib, it)?, since })
-            });
-        locks.collect()
-    }
+/// The locks in a node's history.
+pub(in crate::cluster) fn locks_on(cib: &Cib, node: &str) -> Vec<Lock> {
+    let state = status::find_state(cib, node).into_iter();
+    let locks = state.flat_map(|state| status::histories(cib, state)).filter_map(|(name, it)| {
+        let since = cib.attr(it, LOCK).filter(|since| *since != "0")?.to_owned();
+        Some(Lock { resource: name.to_owned(), agent: status::agent_of(cib, it)?, since })
+    });
+    locks.collect()
+}
 
+impl Nodes {
     /// Gives a node that has returned its locks back, each with a history that only asks for a probe. Without that probe,
     /// the service would count as running.
-    pub(super) fn restore_locks(&mut self, node: &str, locks: Vec<Lock>) {
-        if locks.is_empty() || self.may_skip_probes() {
+    pub(in crate::cluster) fn restore_locks(&self, cib: &mut Cib, node: &str, locks: Vec<Lock>) {
+        if locks.is_empty() || self.may_skip_probes(cib) {
             return;
         }
         for Lock { resource, agent, since } in locks {
-            status::suspect(&mut self.cib, node, &resource, &agent);
-            if let Some(trace) = status::history_or_trace(&self.cib, node, &resource) {
-                self.cib.set_attr(trace, LOCK, &since);
+            status::suspect(&mut cib.xml, node, &resource, &agent);
+            if let Some(trace) = status::history_or_trace(cib, node, &resource) {
+                cib.xml.set_attr(trace, LOCK, &since);
             }
         }
     }

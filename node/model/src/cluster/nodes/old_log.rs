@@ -7,11 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
-use lockstep_engine::value::boolean;
 
-use crate::cluster::event::What;
+use super::Nodes;
+use crate::cluster::cib::Cib;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::{Cluster, Refusal, status};
 
 /// From level 7 on: what says whether the log is old, and which absences are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -50,87 +49,50 @@ impl LogAge {
             && !self.sightings.contains_key(node)
     }
 
+    pub(in crate::cluster) fn note_force(&mut self) {
+        self.is_forced = true;
+    }
+
+    /// Lets an absent node count as lost. Returns whether that is new.
+    pub(in crate::cluster) fn distrust(&mut self, node: &str) -> bool {
+        self.unseen.insert(node.to_owned())
+    }
+
+    /// Whether a node has joined, or was confirmed to be off, since the last plan.
+    pub(in crate::cluster) fn has_seen(&self, node: &str) -> bool {
+        self.sightings.contains_key(node)
+    }
+
     fn has_booted(&self, node: &str) -> bool {
         self.sightings.get(node) == Some(&Sighting::Booted)
     }
 }
 
-impl Cluster {
+impl Nodes {
     /// Whether a node counts as lost only because the log may be old.
     pub(in crate::cluster) fn is_distrusted(&self, node: &str) -> bool {
         self.log_age.unseen.contains(node)
     }
 
-    /// The absent nodes that the next plan has to wait for, in a group whose voters run on these nodes.
-    pub(crate) fn doubtful_absences<'a>(
+    /// One voter that has not booted vouches for the log, because its disk was not put back.
+    pub(in crate::cluster) fn may_be_old<'a>(
         &self,
         voters: impl Iterator<Item = &'a String>,
-    ) -> Vec<&str> {
-        if !self.may_be_old(voters)
-            || status::option(&self.cib, "startup-fencing").and_then(boolean) == Some(false)
-        {
-            return Vec::new();
-        }
-        let ended = self.lives.iter().filter(|(_, life)| !life.phase.is_open());
-        let is_doubtful = |node: &&str| {
-            !self.log_age.sightings.contains_key(*node)
-                && !self.is_distrusted(node)
-                && !self.is_remote(node)
-                && status::node_id(&self.cib, node).is_some()
-                && self.is_guarded(node)
-        };
-        ended.map(|(node, _)| node.as_str()).filter(is_doubtful).collect()
-    }
-
-    /// One voter that has not booted vouches for the log, because its disk was not put back.
-    fn may_be_old<'a>(&self, voters: impl Iterator<Item = &'a String>) -> bool {
-        let is_online = |node: &&String| self.nodes.get(*node).is_some_and(|it| it.online);
+    ) -> bool {
+        let is_online = |node: &&String| self.is_online(*node);
         let mut online = voters.filter(is_online).peekable();
         self.log_age.is_forced
             || online.peek().is_some() && online.all(|node| self.log_age.has_booted(node))
     }
 
     /// Records that a node has joined, or is known to be off.
-    pub(in crate::cluster) fn sight(&mut self, node: &str, sighting: Sighting) {
-        if Feature::DoubtsOldLogs.is_in(self.versions.level()) {
+    pub(in crate::cluster) fn sight(&mut self, cib: &Cib, node: &str, sighting: Sighting) {
+        if cib.has(Feature::DoubtsOldLogs) {
             self.log_age.trust(node);
             // A restart of its executor does not undo the boot.
             if !self.log_age.has_booted(node) {
                 self.log_age.sightings.insert(node.to_owned(), sighting);
             }
         }
-    }
-
-    /// Applies [`NodeNews::WentOnByForce`](crate::cluster::command::NodeNews::WentOnByForce).
-    pub(super) fn note_force(&mut self, node: &str, news: &mut Vec<What>) -> Result<(), Refusal> {
-        if !Feature::DoubtsOldLogs.is_in(self.versions.level()) {
-            return Err(Refusal::Superseded);
-        }
-        self.log_age.is_forced = true;
-        self.interrupt(&format!("{node} has gone on by force"), news);
-        Ok(())
-    }
-
-    /// Applies [`NodeNews::Unseen`](crate::cluster::command::NodeNews::Unseen). The life stays as it is, because that
-    /// tenure has ended. The engine fences the node for the one that the log may lack.
-    pub(super) fn doubt_absence(
-        &mut self,
-        node: &str,
-        process: u64,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        let life = self.lives.get(node).filter(|life| life.tenant.process == process);
-        let is_due = Feature::DoubtsOldLogs.is_in(self.versions.level())
-            && life.is_some_and(|life| !life.phase.is_open())
-            && !self.is_remote(node)
-            && !self.log_age.sightings.contains_key(node);
-        if !is_due || !self.log_age.unseen.insert(node.to_owned()) {
-            return Err(Refusal::Superseded);
-        }
-        status::doubt_departure(&mut self.cib, node);
-        status::bump(&mut self.cib, "num_updates");
-        news.push(What::NodeLost { node: node.to_owned(), clean: false });
-        self.interrupt(&format!("node {node} was not seen since the cluster started"), news);
-        Ok(())
     }
 }

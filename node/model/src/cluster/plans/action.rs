@@ -4,7 +4,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
 use lockstep_engine::parse::Document;
 
-use crate::cluster::{failures, status};
+use crate::cluster::status::{self, failures};
 use crate::orders::AgentName;
 
 /// Whether an action only changes this state, without an agent.
@@ -174,4 +174,22 @@ pub fn expected_code(action: &GraphAction) -> i32 {
 /// The interval of an action in milliseconds; 0 if it is not repeated.
 pub fn interval_ms(action: &GraphAction) -> u64 {
     meta(action, "interval").and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// Whether an action cuts a node's power.
+pub fn is_switching_off(action: &GraphAction) -> bool {
+    let is_fencing = action.kind == GraphActionKind::Cluster && action.to_task() == Task::Fence;
+    let what = || parameter(action, "stonith_action").unwrap_or("reboot");
+    is_fencing && !what().eq_ignore_ascii_case("on")
+}
+
+/// Whether an action gives a node its access back.
+pub(crate) fn is_unfencing(action: &GraphAction) -> bool {
+    action.to_task() == Task::Fence && !is_switching_off(action)
+}
+
+pub(super) fn is_start(action: &GraphAction) -> bool {
+    action.kind == GraphActionKind::Resource
+        && matches!(action.to_task(), Task::Start | Task::MigrateFrom)
+        && !is_on_connection(action)
 }

@@ -24,14 +24,14 @@ pub(in crate::cluster) struct Carried {
     pub(super) inputs: Vec<u32>,
     pub(super) origin: Origin,
     /// Its order, if it has begun. Otherwise the new plan orders it.
-    pub(super) running: Option<Running>,
+    pub(in crate::cluster) running: Option<Running>,
     /// Whether its plan was abandoned.
     pub(super) is_abandoned: bool,
 }
 
 impl Carried {
     /// An action that the cluster itself puts before the plan with this number.
-    pub(super) fn ahead_of(transition: u64, action: GraphAction) -> Self {
+    pub(in crate::cluster) fn ahead_of(transition: u64, action: GraphAction) -> Self {
         Self {
             action: StoredAction(action),
             priority: 0,

@@ -12,20 +12,17 @@ use lockstep_engine::graph::GraphAction;
 
 use super::action::resource;
 use super::transition::Transition;
-use crate::cluster::Cluster;
+use crate::cluster::cib::Cib;
 
-impl Cluster {
-    /// The deletions of services that run, and that a new plan does not stop. They count as done.
-    pub(super) fn deletions_without_stop(&self, plan: &Transition) -> Vec<u32> {
-        let stops = plan.graph.synapses.iter().filter(|it| it.action.to_task() == Task::Stop);
-        let stopped =
-            LazyCell::new(|| BTreeSet::from_iter(stops.filter_map(|it| place(&it.action))));
-        let goes_on = |place @ (name, node)| {
-            !stopped.contains(&place) && self.role_on(&self.cib, node, name) != Role::Stopped
-        };
-        let deletions = plan.open_actions().filter(|(_, it)| it.to_task() == Task::Delete);
-        deletions.filter(|(_, it)| place(it).is_some_and(goes_on)).map(|(at, _)| at).collect()
-    }
+/// The deletions of services that run, and that a new plan does not stop. They count as done.
+pub(in crate::cluster) fn deletions_without_stop(cib: &Cib, plan: &Transition) -> Vec<u32> {
+    let stops = plan.graph.synapses.iter().filter(|it| it.action.to_task() == Task::Stop);
+    let stopped = LazyCell::new(|| BTreeSet::from_iter(stops.filter_map(|it| place(&it.action))));
+    let goes_on = |place @ (name, node)| {
+        !stopped.contains(&place) && cib.role_on(node, name) != Role::Stopped
+    };
+    let deletions = plan.open_actions().filter(|(_, it)| it.to_task() == Task::Delete);
+    deletions.filter(|(_, it)| place(it).is_some_and(goes_on)).map(|(at, _)| at).collect()
 }
 
 impl Transition {

@@ -4,7 +4,7 @@
 //! rules, and says why they are enough. They depend on the level: all controllers have to withhold the same actions.
 
 pub(super) mod notifications;
-pub(super) mod relations;
+pub(in crate::cluster) mod relations;
 mod spread;
 #[cfg(test)]
 mod tests;
@@ -22,7 +22,7 @@ use self::relations::{Bond, REMOVED, Relations, Service, Visited};
 use self::spread::{Part, Spread};
 use super::action::{meta, resource};
 use super::policy::Policy;
-use crate::cluster::fencing::self_fencing::is_unfencing;
+use crate::cluster::plans::action::is_unfencing;
 use crate::cluster::status;
 
 /// With the name of a node, the task of the ordering point between the stops there and the starts that need capacity.
@@ -87,7 +87,7 @@ pub(super) fn circles(graph: &Graph, cib: &Document) -> Vec<u32> {
 }
 
 /// All names by which an operator may refer to the services of these actions.
-pub(super) fn names<'a>(
+pub(in crate::cluster) fn names<'a>(
     cib: &'a Document,
     actions: impl Iterator<Item = &'a GraphAction> + Clone,
 ) -> BTreeSet<String> {
@@ -240,7 +240,7 @@ fn ends_node(action: &GraphAction) -> bool {
 }
 
 /// The nodes that an action works on. An ordering point has none.
-pub(super) fn nodes(action: &GraphAction) -> impl Iterator<Item = &str> {
+pub(in crate::cluster) fn nodes(action: &GraphAction) -> impl Iterator<Item = &str> {
     let between = ["migrate_source", "migrate_target"].into_iter();
     let migrates = matches!(action.to_task(), Task::MigrateTo | Task::MigrateFrom);
     let between = between.filter(move |_| migrates).filter_map(|name| meta(action, name));

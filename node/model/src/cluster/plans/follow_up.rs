@@ -9,18 +9,17 @@ use std::collections::BTreeSet;
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
 
+use super::Plans;
 use super::action::{changes_role, is_probe};
-use crate::cluster::Cluster;
-use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::levels::feature::Feature;
+use crate::cluster::cib::Cib;
 
 /// The highest number of follow-ups in a row.
 pub(crate) const FOLLOW_UPS: usize = 3;
 
-const REASON: &str = "the last plan has changed where services belong";
+pub(in crate::cluster) const REASON: &str = "the last plan has changed where services belong";
 
 /// The reason for a plan that looks at withheld work again.
-pub(super) const EARLIER_ENDED: &str = "actions of an earlier plan have ended";
+pub(in crate::cluster) const EARLIER_ENDED: &str = "actions of an earlier plan have ended";
 
 /// Whether a graph starts, stops, moves, promotes or demotes a service.
 pub(crate) fn changes_placement(graph: &Graph) -> bool {
@@ -29,7 +28,7 @@ pub(crate) fn changes_placement(graph: &Graph) -> bool {
 
 /// Whether only the next graph has the monitor of an instance that was promoted. With `on-fail=demote`, the engine counts
 /// on the monitor that has failed, although the demotion ends it.
-fn leaves_primary_unwatched(done: &Graph, next: &Graph) -> bool {
+pub(in crate::cluster) fn leaves_primary_unwatched(done: &Graph, next: &Graph) -> bool {
     let is_monitor = |it: &GraphAction| it.to_task() == Task::Monitor && !is_probe(it);
     let promoted = places(done, |it| it.to_task() == Task::Promote);
     let (watched, due) = (places(done, is_monitor), places(next, is_monitor));
@@ -37,7 +36,7 @@ fn leaves_primary_unwatched(done: &Graph, next: &Graph) -> bool {
 }
 
 /// Whether a demotion has cancelled a reload that is still due.
-fn leaves_reload(done: &Graph, next: &Graph) -> bool {
+pub(in crate::cluster) fn leaves_reload(done: &Graph, next: &Graph) -> bool {
     let demoted = places(done, |it| it.to_task() == Task::Demote);
     !demoted.is_disjoint(&places(next, |it| it.to_task() == Task::ReloadAgent))
 }
@@ -48,48 +47,13 @@ fn places(graph: &Graph, is_chosen: impl Fn(&GraphAction) -> bool) -> BTreeSet<(
     chosen.filter_map(|it| Some((&*it.primitive.as_ref()?.id, &*it.node.as_ref()?.name))).collect()
 }
 
-impl Cluster {
+impl Plans {
     /// Whether the latest plans have only followed each other, and the engine will never be content. Then they only end if
     /// one of them waits for all actions.
-    pub(crate) fn is_going_round(&self) -> bool {
+    pub(in crate::cluster) fn is_going_round(&self, cib: &Cib) -> bool {
         let mut latest = self.history.records().rev().take(FOLLOW_UPS);
         let plan = self.transition.as_ref().filter(|plan| plan.aborted.is_none());
         latest.all(|plan| plan.head.reason == EARLIER_ENDED)
-            && plan.is_some_and(|plan| !self.policy.comes_to_rest(&self.cib, plan.now))
-    }
-
-    /// Whether a completed graph may have left the engine with other choices than it had. A fencing that was given up
-    /// waits for the next event.
-    fn may_leave_work(&self, graph: &Graph) -> bool {
-        if graph.synapses.iter().any(|synapse| is_switching_off(&synapse.action)) {
-            self.fencing_failures.is_empty()
-        } else {
-            changes_placement(graph)
-        }
-    }
-
-    /// Asks for another plan if the completed one has left work, and that work has an end.
-    pub(super) fn follow_up(&mut self) {
-        // Real agents may not do what the look ahead assumes.
-        if self.history.records().rev().take(FOLLOW_UPS).any(|plan| plan.head.reason != REASON) {
-            self.follow_up_once_more();
-        }
-    }
-
-    /// The same, however many follow-ups there have been.
-    pub(in crate::cluster) fn follow_up_once_more(&mut self) {
-        let level = self.versions.level();
-        let may_follow = Feature::FollowsUp.is_in(level) && self.wanted.is_none();
-        let completed = self.transition.as_ref().filter(|_| may_follow);
-        let Some(done) = completed.filter(|it| self.may_leave_work(&it.graph)) else { return };
-        let Ok(next) = self.policy.plan(&self.cib, self.planned + 1, done.now, level) else {
-            return;
-        };
-        let has_work = changes_placement(&next.graph)
-            || self.has_lives() && leaves_primary_unwatched(&done.graph, &next.graph)
-            || leaves_reload(&done.graph, &next.graph);
-        if has_work && self.policy.comes_to_rest(&self.cib, done.now) {
-            self.wanted = Some(REASON.to_owned());
-        }
+            && plan.is_some_and(|plan| !cib.comes_to_rest(plan.now))
     }
 }

@@ -66,7 +66,6 @@ impl Record {
     }
 
     /// The plan with its input. Unlike [`History::find`], this leaves no copy of the input behind.
-    #[doc(hidden)]
     pub fn joined(&self) -> SavedPlan {
         SavedPlan { cib: self.input.joined(), ..self.head.clone() }
     }

@@ -6,6 +6,8 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::action::{interval_ms, meta};
+use crate::cluster::cib::Cib;
+use crate::orders::Outcome;
 
 /// A kind of action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,6 +129,23 @@ impl Kind {
             }
         };
         Row { effect, success, failure }
+    }
+}
+
+/// What follows a result. An action whose outcome is unknown may not have run, so it is planned again.
+pub(in crate::cluster) fn then(
+    cib: &Cib,
+    action: &GraphAction,
+    outcome: &Outcome,
+    expected: bool,
+) -> Then {
+    let row = Kind::of(action).row();
+    if expected {
+        row.success
+    } else if cib.judges_by_kind() && !outcome.is_interrupted() {
+        row.failure
+    } else {
+        Then::Recover
     }
 }
 

@@ -84,7 +84,6 @@ pub trait Policy: Send + Sync {
     }
 
     /// The nodes with capacity for all that runs there and for all `arrivals`, each a resource with its node.
-    #[doc(hidden)]
     fn ample_nodes(
         &self,
         _cib: &Document,
@@ -95,25 +94,21 @@ pub trait Policy: Send + Sync {
     }
 
     /// The primitives that can migrate, except for instances of clones and connections.
-    #[doc(hidden)]
     fn migratable(&self, _cib: &Document) -> BTreeSet<String> {
         BTreeSet::new()
     }
 
     /// The clones whose instances do not depend on each other: each node may have one, whatever the others do.
-    #[doc(hidden)]
     fn independent_clones(&self, _cib: &Document, _now: Timestamp) -> BTreeSet<String> {
         BTreeSet::new()
     }
 
     /// Whether a few more plans would leave nothing to move.
-    #[doc(hidden)]
     fn comes_to_rest(&self, _cib: &Document, _now: Timestamp) -> bool {
         false
     }
 
     /// How well the next plan provides for each service.
-    #[doc(hidden)]
     fn prospects(&self, _cib: &Document, _now: Timestamp) -> Prospects {
         Prospects::default()
     }

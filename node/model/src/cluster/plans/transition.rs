@@ -263,7 +263,6 @@ impl Transition {
     }
 
     /// The services of the actions that a complete plan has never reached, because they wait for each other.
-    #[doc(hidden)]
     pub fn stuck_services(&self) -> BTreeSet<String> {
         let is_complete = self.aborted.is_none()
             && self.is_over()

@@ -11,7 +11,7 @@ use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
 
 use crate::cluster::plans::action::{ends_service, interval_ms, resource};
-use crate::cluster::{attributes, base_name, failures};
+use crate::cluster::status::{attributes, base_name, failures};
 
 /// The urgency of an action. The most urgent is the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,14 +1,18 @@
 //! Nodes and options of the configuration.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 use lockstep_engine::value::interval;
 
 use super::find_state;
+use crate::edit;
+
 pub use crate::edit::option::get as option;
 
 /// Default of `cluster-recheck-interval`: 15 minutes, as in Pacemaker.
-const RECHECK_INTERVAL_MS: u64 = 15 * 60 * 1_000;
+pub(in crate::cluster) const RECHECK_INTERVAL_MS: u64 = 15 * 60 * 1_000;
 
 /// Maximum time between two plans in milliseconds, from `cluster-recheck-interval`; 0 for no
 /// limit.
@@ -81,4 +85,22 @@ pub(in crate::cluster) fn ensure_remote_node(cib: &mut Document, name: &str) {
     cib.set_attr(node, "id", name);
     cib.set_attr(node, "type", "remote");
     super::renumber_states(cib);
+}
+
+/// The name that all instances of a clone share.
+pub fn base_name(id: &str) -> &str {
+    match id.rsplit_once(':') {
+        Some((base, number)) if number.bytes().all(|b| b.is_ascii_digit()) => base,
+        _ => id,
+    }
+}
+
+/// Names of all primitives that are configured.
+pub(in crate::cluster) fn configured_primitives(cib: &Document) -> BTreeSet<String> {
+    let resources = edit::section(cib, "resources");
+    owned_names(resources.map_or_else(BTreeSet::new, |all| edit::primitives(cib, all)))
+}
+
+pub(in crate::cluster) fn owned_names(ids: BTreeSet<&str>) -> BTreeSet<String> {
+    ids.into_iter().map(str::to_owned).collect()
 }

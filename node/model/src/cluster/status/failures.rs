@@ -19,11 +19,9 @@ pub(in crate::cluster) const INFINITY: u64 = 1_000_000;
 pub const PLAYED: &str = "asyncmon";
 
 /// The task and interval in the name of a fail count that stands for no failures, and only keeps a resource off a node.
-#[doc(hidden)]
 pub const TOP_UP: &str = "unanswered_0";
 
 /// The same for the attributes that keep failures from banning a node, or from expiring.
-#[doc(hidden)]
 pub const CORRECTION: &str = "correction_0";
 
 /// A failed operation.

@@ -252,7 +252,6 @@ pub(in crate::cluster) fn renew_failure(cib: &mut Document, node: &str, resource
 }
 
 /// The nodes and resources whose histories end with a failed stop. Those services may still run.
-#[doc(hidden)]
 pub fn failed_stops(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     let has_failed_stop =
         |history| final_failure(cib, history).is_some_and(|it| it.task() == "stop");

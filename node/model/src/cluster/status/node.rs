@@ -48,7 +48,6 @@ pub fn find_state(cib: &Document, name: &str) -> Option<ElementId> {
 }
 
 /// Deletes a node from the configuration and from the status.
-#[doc(hidden)]
 pub fn unlist(cib: &mut Document, name: &str) {
     for element in find_state(cib, name).into_iter().chain(super::listed(cib, name)) {
         cib.remove(element);
@@ -317,7 +316,6 @@ pub(in crate::cluster) fn is_remote_state(cib: &Document, name: &str) -> bool {
 }
 
 /// Whether the connection to a remote node was established, and was neither stopped nor fenced since.
-#[doc(hidden)]
 pub fn has_connection(cib: &Document, name: &str) -> bool {
     let since = find_state(cib, name).and_then(|state| cib.attr(state, "in_ccm"));
     !matches!(since, None | Some("0" | "false"))

@@ -5,15 +5,17 @@
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::history::{Entry, entries, final_failure, is_trace};
+use super::history::{
+    Entry, entries, final_failure, forget_resource, is_trace, leave_trace, resource_history,
+};
 use crate::cluster::levels::feature::Feature;
 use crate::orders::ResultCode;
 
 /// The attribute of a history whose instance may have been promoted when its latest stop failed.
-const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
+pub(in crate::cluster) const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
 
 /// The attribute of a history whose latest failed stop has `on-fail=ignore`.
-const IS_IGNORED: &str = "lockstep-stop-is-ignored";
+pub(in crate::cluster) const IS_IGNORED: &str = "lockstep-stop-is-ignored";
 
 /// The failures after which the engine takes a service for stopped.
 pub(in crate::cluster) const ABSENT: [ResultCode; 3] =
@@ -143,7 +145,7 @@ impl FailedStop {
 }
 
 /// The role in which the results of a history leave a service, one after the other.
-fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
+pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
     let mut entries: Vec<_> = entries(cib, history).collect();
     entries.sort_by_key(|entry| entry.call().unwrap_or(0));
     let meaning = |entry: &Entry<'_>| Some(Feature::meaning(ResultCode(entry.code()?), level).0);
@@ -156,5 +158,33 @@ fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
             Role::Promoted
         }
         _ => role,
+    })
+}
+
+/// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
+pub(in crate::cluster) fn erase_entries(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    level: u16,
+) {
+    let Some(history) = resource_history(cib, node, resource) else {
+        return;
+    };
+    if !may_run(cib, history, level) {
+        return forget_resource(cib, node, resource);
+    }
+    leave_trace(cib, history);
+}
+
+/// Whether the last known state of a resource is anything but stopped.
+pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16) -> bool {
+    let entries = entries(cib, history);
+    let last = entries.max_by_key(|entry| entry.call().unwrap_or(i64::MAX));
+    last.is_some_and(|last| {
+        let has_stopped = last.task() == "stop" && last.code() == Some(0);
+        // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
+        let is_in_doubt = last.interval_ms() != Some(0) && Feature::DoubtsMonitors.is_in(level);
+        !has_stopped && (last.code() != Some(7) || is_in_doubt)
     })
 }

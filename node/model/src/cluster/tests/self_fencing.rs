@@ -2,7 +2,7 @@
 
 use crate::cluster::command::{Command, Lifetime, NodeNews};
 use crate::cluster::fencing::records::CONFIRMED;
-use crate::cluster::fencing::self_fencing::OFF_WITHIN;
+use crate::cluster::fencing::self_fencing::{OFF_WITHIN, proof_of};
 use crate::cluster::life::{Proof, Spared};
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};
 use crate::cluster::{Refusal, status};
@@ -140,7 +140,12 @@ fn a_level_proves_no_more_than_its_weakest_device() {
         ("sbd deleted", Proof::Unknown),
     ] {
         let reports = Vec::from_iter(level.split(' ').map(|it| fencing_report("off", "n2", it)));
-        assert_eq!(rig.cluster().proof_of("n2", &reports.join(", ")), proof, "{level}");
+        let cluster = rig.cluster();
+        assert_eq!(
+            proof_of(&cluster.cib, &cluster.plans, "n2", &reports.join(", ")),
+            proof,
+            "{level}"
+        );
     }
 }
 

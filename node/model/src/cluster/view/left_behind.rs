@@ -10,7 +10,7 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::command::VERSION;
 use crate::cluster::plans::policy::guarded;
-use crate::cluster::{base_name, status};
+use crate::cluster::status::{self, base_name};
 
 /// The attribute of a history that only shows a primary because the role is unknown.
 pub(in crate::cluster) const ASSUMED_PRIMARY: &str = "lockstep-assumed-primary";
@@ -52,7 +52,6 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
 }
 
 /// The instances that count as primaries, although they may be replicas.
-#[doc(hidden)]
 pub fn assumed_primaries(cib: &Document) -> impl Iterator<Item = LeftBehind<'_>> {
     status::states(cib).flat_map(move |(node, state)| {
         let assumed = status::histories(cib, state)

@@ -8,9 +8,10 @@ use lockstep_engine::action::Task;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
+use crate::cluster::status::attributes;
+use crate::cluster::status::attributes::SHUTDOWN;
 
 /// Their names in the configuration, for a node that is to be emptied. This costs a plan.
 pub(crate) fn on(cib: &Document, node: &str, now: Timestamp) -> BTreeSet<String> {

@@ -234,7 +234,10 @@ fn a_lost_remote_node_is_only_removed_after_its_fencing() {
 fn a_refresh_during_maintenance_finds_the_connection_and_its_services() {
     let sim = take(&[Step::Hold(Some(Hold::Cluster)), Step::Refresh(None)], false);
     let cluster = sim.leading().cluster();
-    assert!(cluster.connection("n4").is_some() && cluster.known_services("n4").contains_key("db"));
+    assert!(
+        cluster.connection("n4").is_some()
+            && cluster.occupancy().known_services("n4").contains_key("db")
+    );
 }
 
 #[test]
@@ -758,7 +761,7 @@ fn a_guest_recovers_after_a_service_that_it_needs_has_failed_inside() {
     sim.propose(Command::Fail { node: "n4".into(), resource: "disk".into() });
     sim.play_but("");
     let cluster = sim.leading().cluster();
-    assert!(!cluster.has_failed("n4", "disk"));
+    assert!(!cluster.cib.has_failed("n4", "disk"));
     assert_eq!(cluster.transition().unwrap().open_actions().count(), 0);
     assert_eq!([hosts(&sim, "disk").len(), hosts(&sim, "db").len()], [1, 1]);
 }

@@ -8,8 +8,8 @@ use lockstep_engine::graph::GraphAction;
 
 use super::{Dispatch, Next, Wait};
 use crate::cluster::fencing::records::POSTPONED;
-use crate::cluster::fencing::self_fencing::{is_switching_off, is_unfencing};
-use crate::cluster::plans::action::is_on;
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::{is_on, is_unfencing};
 use crate::cluster::{Cluster, attributes};
 use crate::controller::fencing::{self, last_vote, resets};
 use crate::controller::leading::Leading;

@@ -28,28 +28,20 @@ pub enum Wait {
     /// The target of a fencing is one of two voters, and is about to lose its vote.
     Vote { node: String },
     /// The target of a migration has yet to record it.
-    #[doc(hidden)]
     Target { node: String },
     /// The target of a fencing still answers, and the cluster has no quorum without it.
-    #[doc(hidden)]
     Quorum { node: String, left_s: Option<u64> },
     /// This node was fenced during a migration of the resource, and may still send it, or have received it since.
-    #[doc(hidden)]
     Migration { node: String, resource: String },
     /// A device may still act on the last fencing or unfencing of this node, and undo the opposite.
-    #[doc(hidden)]
     LateEffect { node: String },
     /// This node may have stopped services without a quorum.
-    #[doc(hidden)]
     News { node: String },
     /// This node may still run the resource, and has yet to stop it, or to be probed or fenced.
-    #[doc(hidden)]
     Unseen { node: String, resource: String },
     /// An earlier plan is still changing this resource, which was related in an earlier configuration.
-    #[doc(hidden)]
     FormerRelative { resource: String },
     /// The target of a fencing leads, and hands over to the controller of this node.
-    #[doc(hidden)]
     Successor { node: String },
 }
 

@@ -29,7 +29,7 @@ impl Postponed {
     }
 
     pub(in crate::controller) fn forget_ended(&mut self, cluster: &Cluster) {
-        self.0.retain(|node, _| cluster.planned_fencing(node).is_some());
+        self.0.retain(|node, _| cluster.fencing.planned_fencing(node).is_some());
     }
 
     /// The seconds for which a fencing may still wait; `None` if it switches its target off for good.
@@ -66,11 +66,11 @@ pub(in crate::controller) fn is_spared(
     is_needed
         && voters.len() > 2
         && is_switching_off(action)
-        && matches!(cluster.planned_fencing(target), Some(FencingCause::Failed { task, .. }) if task == "stop")
+        && matches!(cluster.fencing.planned_fencing(target), Some(FencingCause::Failed { task, .. }) if task == "stop")
         && !attributes::is_fencing_asked(cib, target)
         && !cluster.is_fencing_requested(target)
         // Its watchdog resets it as soon as a plan fences it.
-        && !cluster.may_reset_itself(target)
+        && !cluster.cib.may_reset_itself(target)
         // The quorum is about to end anyway, and the fencing has to come before that.
         && voters.intersection(answering).all(|node| attributes::shutdown_asked(cib, node).is_none())
         && !only_loses_storage()

@@ -16,7 +16,8 @@ use super::cluster_timeout_ms;
 use super::retry::target_of;
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::fencing::self_fencing::{is_switching_off, is_unfencing};
+use crate::cluster::fencing::self_fencing::is_switching_off;
+use crate::cluster::plans::action::is_unfencing;
 use crate::orders::{ConnectionId, FENCE, OrderKey};
 
 #[derive(Debug, Default)]
@@ -128,7 +129,7 @@ impl LateEffects {
             let unanswered = self.unanswered.iter().filter(|it| it.target == *node);
             *unanswered.map(|it| &it.until_ms).chain(self.until_ms.get(node)).max()?
         } else {
-            self.unfencings.get(node).filter(|_| !cluster.is_idle(node))?.1
+            self.unfencings.get(node).filter(|_| !cluster.occupancy().is_idle(node))?.1
         };
         until_ms.checked_sub(now.monotonic_ms).filter(|left_ms| *left_ms > 0)
     }

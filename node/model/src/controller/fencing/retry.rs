@@ -9,7 +9,7 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, NodeNews};
-use crate::cluster::fencing::self_fencing::is_unfencing;
+use crate::cluster::plans::action::is_unfencing;
 use crate::orders::{FENCE, OrderKey, Status};
 
 /// Pause after the first failure, in milliseconds. It doubles after each further one.

@@ -29,7 +29,6 @@ impl From<Moment> for Reading {
 
 impl Controller {
     /// The moment that this machine's clocks show, with the agreed date and zone.
-    #[doc(hidden)]
     pub fn agreed(&self, own: Moment) -> Moment {
         let others = self.other_clocks(own).map(|(_, reading)| reading);
         let readings: Vec<Reading> = others.chain([own.into()]).collect();

@@ -107,7 +107,6 @@ impl Survey {
 
 impl Controller {
     /// What all controllers have reported.
-    #[doc(hidden)]
     pub fn survey(&self, now: Moment) -> Survey {
         let mut survey = Survey { unsteady: self.unsteady_nodes(now), ..Survey::default() };
         let fresh = self.observations.fresh(now).filter(|report| !report.node.is_empty());

@@ -99,7 +99,8 @@ impl Controller {
                     .is_none_or(|it| it.services.is_none() || it.has_forgotten);
             if !has_joined
                 && !is_unfit
-                && let Some(refusal) = self.cluster.refusal_of(node, peer.tenant(), has_services)
+                && let Some(refusal) =
+                    self.cluster.occupancy().refusal_of(node, peer.tenant(), has_services)
             {
                 if !matches!(stage, Some(Stage::Refused { .. })) {
                     leading.keep_waiting(node, Stage::Refused { since_ms: now.monotonic_ms });
@@ -145,10 +146,9 @@ impl Controller {
     }
 
     /// The connected executors that are kept out for longer than a moment, by node. Only the leader knows all.
-    #[doc(hidden)]
     pub fn exclusions(&self) -> BTreeMap<String, Exclusion> {
         let refused = self.peers.iter().filter_map(|(node, peer)| {
-            let exclusion = match self.cluster.refusal_of(node, peer.tenant(), false)? {
+            let exclusion = match self.cluster.occupancy().refusal_of(node, peer.tenant(), false)? {
                 Refusal::NameIsTaken => Exclusion::NameIsTaken,
                 Refusal::Ended if peer.tenure.is_none() && !self.cluster.is_held(node) => {
                     Exclusion::Fenced
@@ -183,7 +183,7 @@ pub enum Exclusion {
 /// Whether a new executor has started on a fenced machine that has not booted.
 fn has_outlived_fencing(cluster: &Cluster, peer: &Peer) -> bool {
     let Joined { node, incarnation, .. } = &peer.executor;
-    cluster.is_same_boot(node, peer.tenant())
+    cluster.nodes.is_same_boot(node, peer.tenant())
         && cluster
             .life(node)
             .is_some_and(|life| life.phase == Phase::Fenced && life.tenant.process != *incarnation)

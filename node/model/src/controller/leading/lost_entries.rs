@@ -49,7 +49,7 @@ impl Leading {
 impl Controller {
     /// The nodes that have left according to a log that may be old. A leader votes, even before its shell says so.
     pub(super) fn doubtful_absences(&self) -> Vec<&str> {
-        self.cluster.doubtful_absences(self.voting_nodes.iter().chain(&self.own.node))
+        self.cluster.occupancy().doubtful_absences(self.voting_nodes.iter().chain(&self.own.node))
     }
 
     /// A node on which lost plans may have started services.

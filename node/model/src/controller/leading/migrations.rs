@@ -9,9 +9,9 @@ use lockstep_engine::graph::GraphAction;
 
 use super::{Leading, knows};
 use crate::cluster::Cluster;
+use crate::cluster::migrations::arrivals::service_of;
 use crate::cluster::plans::action::{is_on_connection, migration_target};
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::probes::sent_as::service_of;
 use crate::controller::{Controller, Effect, Peer, tell};
 use crate::orders::ToExecutor;
 use crate::orders::tenure::Services;
@@ -82,7 +82,7 @@ impl Leading {
             let (target, resource) = target_of(action)?;
             Some((target, resource, service_of(action)?))
         });
-        for (target, resource, service) in cluster.arrivals().chain(open) {
+        for (target, resource, service) in cluster.migrations.arrivals().chain(open) {
             expected.entry(target.to_owned()).or_default().insert(resource.to_owned(), service);
         }
         expected

@@ -109,7 +109,7 @@ impl Controller {
         let is_returning = |(node, peer): (&String, &Peer)| {
             cluster.life(node).is_some_and(|life| life.phase == Phase::Lost)
                 && !cluster.is_guarded(node)
-                && cluster.refusal_of(node, peer.tenant(), false).is_none()
+                && cluster.occupancy().refusal_of(node, peer.tenant(), false).is_none()
         };
         let Some(leading) = &mut self.leading else { return false };
         let is_awaited = cluster.wanted().is_some() && self.peers.iter().any(is_returning);
@@ -157,12 +157,11 @@ impl Controller {
 
     /// Whether a plan can be made while this order is under way.
     pub(in crate::controller) fn can_overtake(&self, order: OrderKey) -> bool {
-        self.cluster.can_carry(order)
+        self.cluster.plans.can_carry(order)
             && !self.leading.as_ref().is_some_and(|leading| leading.cures.forgoes_overtaking)
     }
 
     /// Lets this leader's plans wait for all running actions, as Pacemaker's do. The simulator compares both ways.
-    #[doc(hidden)]
     pub fn forgo_overtaking(&mut self) {
         if let Some(leading) = &mut self.leading {
             leading.cures.forgoes_overtaking = true;
@@ -206,7 +205,6 @@ impl Controller {
     }
 
     /// The connected nodes that have been keeping this leader from planning for a while.
-    #[doc(hidden)]
     pub fn unready_nodes(&self, now: Moment) -> BTreeMap<String, Unready> {
         let is_settled = |it: &&Leading| {
             it.in_charge && now.monotonic_ms.saturating_sub(it.since_ms) >= SETTLED_MS

@@ -39,7 +39,6 @@ impl Following {
 
 impl Controller {
     /// The nodes that this leader keeps from joining until a promotion is complete.
-    #[doc(hidden)]
     pub fn nodes_awaiting_promotion(&self) -> impl Iterator<Item = &str> {
         let nodes = self.leading.iter().flat_map(|leading| &leading.nodes);
         nodes.filter(|(_, it)| it.awaits_promotion_ms.is_some()).map(|(node, _)| node.as_str())

@@ -120,7 +120,7 @@ impl Situation<'_> {
 
     /// Lets the engine try blocked stops again. Returns their services, which may run even if the inventory lacks them.
     fn forget_blocked_stops(&self, cib: &mut Document, now: Timestamp) -> Services {
-        let mut services = self.cluster.unstopped_services(self.node);
+        let mut services = self.cluster.cib.unstopped_services(self.node);
         if !services.is_empty() {
             unstoppable::forget_blocks(cib, now, |on, name| {
                 on == self.node && services.contains_key(name)
@@ -137,7 +137,7 @@ impl Situation<'_> {
     /// The role from which a resource is taken down. A needless demotion does less harm than a missing one.
     fn role_of(&self, name: &str) -> KnownRole {
         let role = self.roles.get(name).copied().unwrap_or(KnownRole::Promoted);
-        if self.cluster.is_promotable(name) { role } else { KnownRole::Unpromoted }
+        if self.cluster.cib.is_promotable(name) { role } else { KnownRole::Unpromoted }
     }
 }
 

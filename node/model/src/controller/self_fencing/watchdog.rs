@@ -110,7 +110,7 @@ impl<W: Device> Watchdog<W> {
         self.device.take_up()?;
         let node = self.guard.node();
         let is_needless = cluster.is_trusted(node) && cluster.off_within_ms(node).is_none();
-        if is_needless && self.device.was_left_running() && cluster.is_fencing_enabled() {
+        if is_needless && self.device.was_left_running() && cluster.cib.is_fencing_enabled() {
             // Only an open device can be disarmed.
             self.device.arm()?;
             self.disarm()?;

@@ -279,7 +279,7 @@ fn a_pause_stops_no_later_member_of_a_group_and_holds_up_no_earlier_one() {
     crash(&mut sim, "a");
     pass(&mut sim, 2);
     let node = runs_on(&sim, "a").remove(0);
-    assert!(!sim.leading().cluster().has_failed(&node, "a"));
+    assert!(!sim.leading().cluster().cib.has_failed(&node, "a"));
 }
 
 #[test]

@@ -9,8 +9,8 @@ use lockstep_daemon::api::types::{
 };
 use lockstep_engine::parse::Document;
 use lockstep_model::checks::{self, Subject, Verdict, is_libvirt};
+use lockstep_model::cluster::migrations::marks;
 use lockstep_model::cluster::nodes::hidden_attributes;
-use lockstep_model::cluster::probes::whereabouts::marks;
 use lockstep_model::edit;
 
 use crate::cli::shared::arguments::Target;

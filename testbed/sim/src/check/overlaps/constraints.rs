@@ -42,7 +42,8 @@ pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> b
                 later.task == "start"
                     && is_plain(earlier)
                     && is_together
-                    && keeps_apart(cib, constraint, first, then)
+                    && is_colocation(cib, constraint, "-INFINITY", first, then)
+                    && !is_contradicted(cib, first, then)
             }
             _ => false,
         })
@@ -95,10 +96,23 @@ fn orders(cib: &Document, constraint: ElementId) -> Vec<Order<'_>> {
     pairs.map(|(first, then)| Order { first, then, is_symmetrical, is_mandatory }).collect()
 }
 
-fn keeps_apart(cib: &Document, constraint: ElementId, one: Work<'_>, other: Work<'_>) -> bool {
+/// Whether another colocation demands that two resources run together. The engine obeys only one of the two.
+fn is_contradicted(cib: &Document, one: Work<'_>, other: Work<'_>) -> bool {
+    let section = edit::section(cib, "constraints").into_iter();
+    let mut colocations = section.flat_map(|it| cib.children_named(it, "rsc_colocation"));
+    colocations.any(|it| is_colocation(cib, it, "INFINITY", one, other))
+}
+
+fn is_colocation(
+    cib: &Document,
+    constraint: ElementId,
+    score: &str,
+    one: Work<'_>,
+    other: Work<'_>,
+) -> bool {
     let attr = |name| cib.attr(constraint, name);
     let is_about = |work, name| attr(name).is_some_and(|id| is_part_of(cib, work, id));
-    attr("score") == Some("-INFINITY")
+    attr("score") == Some(score)
         && ["rsc-role", "with-rsc-role"].iter().all(|it| attr(it).is_none_or(|it| it == "Started"))
         && (is_about(one, "rsc") && is_about(other, "with-rsc")
             || is_about(one, "with-rsc") && is_about(other, "rsc"))

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use lockstep_model::cluster::nodes::rotation::{Requirement, Stage};
+use lockstep_model::cluster::rotation::{Requirement, Stage};
 use tempfile::TempDir;
 
 use super::*;

@@ -1,8 +1,9 @@
 //! Tests the removal of nodes in each of their states, and their return.
 
 use super::*;
-use crate::cluster::attributes;
+use crate::cluster::command::Command;
 use crate::cluster::testing::{CIB, Rig, Scripted, node_up};
+use crate::cluster::{Cluster, Refusal, attributes};
 
 const OLD_KEY: [u8; 32] = [1; 32];
 const NEW_KEY: [u8; 32] = [2; 32];

@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
 
-use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::plans::action::{meta, resource};
+use crate::cluster::plans::action::{is_switching_off, meta, resource};
 use crate::cluster::plans::transition::INFINITY;
 
 /// The rounds of notifications in their order, each with its operation and its type.

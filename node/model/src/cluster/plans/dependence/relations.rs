@@ -9,23 +9,20 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
-use lockstep_engine::value::boolean;
+use lockstep_engine::value::{Score, boolean};
 
 use super::nodes;
 use crate::cluster::plans::action::{is_on_connection, is_probe, meta, resource};
 
 /// The id of a top-level resource.
-pub(in crate::cluster::plans) type Service<'a> = &'a str;
+pub(in crate::cluster) type Service<'a> = &'a str;
 
 /// Stands for all resources that are no longer configured. Their constraints are gone, too.
 pub(super) const REMOVED: Service<'static> = "";
 
-/// Scores of this size and more are infinite.
-const INFINITE_SCORE: u32 = 1_000_000;
-
 /// The kind of a relation, as seen from one of its services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cluster::plans) enum Bond {
+pub(in crate::cluster) enum Bond {
     /// An order, a container, the connection to a node, or a possible renaming.
     Order,
     /// An order after a clone with which the service also has to run. Instances on other nodes are of no use to it.
@@ -39,7 +36,7 @@ pub(in crate::cluster::plans) enum Bond {
 }
 
 impl Bond {
-    pub(in crate::cluster::plans) const MANDATORY: [Self; 4] =
+    pub(in crate::cluster) const MANDATORY: [Self; 4] =
         [Self::Order, Self::Supply, Self::Node, Self::Attribute];
     pub(super) const ALL: [Self; 5] =
         [Self::Order, Self::Supply, Self::Node, Self::Attribute, Self::Preference];
@@ -55,7 +52,7 @@ struct Side<'a> {
 
 /// The relations of a configuration. Two sides with a thousand members each take no more room than their members.
 #[derive(Default, PartialEq)]
-pub(in crate::cluster::plans) struct Relations<'a> {
+pub(in crate::cluster) struct Relations<'a> {
     /// The service of each configured resource.
     services: BTreeMap<&'a str, Service<'a>>,
     bundles: BTreeSet<Service<'a>>,
@@ -72,11 +69,11 @@ pub(in crate::cluster::plans) struct Relations<'a> {
 
 /// The sides whose members a search has already found.
 #[derive(Default)]
-pub(in crate::cluster::plans) struct Visited(BTreeSet<(usize, Bond)>);
+pub(in crate::cluster) struct Visited(BTreeSet<(usize, Bond)>);
 
 impl<'a> Relations<'a> {
     /// The relations in a configuration, and those that only its actions show.
-    pub(in crate::cluster::plans) fn new(
+    pub(in crate::cluster) fn new(
         cib: &'a Document,
         actions: impl Iterator<Item = &'a GraphAction>,
     ) -> Self {
@@ -129,7 +126,7 @@ impl<'a> Relations<'a> {
 
     /// The services that one of these bonds relates to this one, without those that the same search has found through
     /// the same side.
-    pub(in crate::cluster::plans) fn neighbours(
+    pub(in crate::cluster) fn neighbours(
         &self,
         of: Service<'_>,
         bonds: &[Bond],
@@ -142,7 +139,7 @@ impl<'a> Relations<'a> {
     }
 
     /// The resources of a bundle are not in the configuration. Their ids begin with that of the bundle.
-    pub(in crate::cluster::plans) fn configured(&self, id: &str) -> Option<Service<'a>> {
+    pub(in crate::cluster) fn configured(&self, id: &str) -> Option<Service<'a>> {
         let mut prefixes = id.rmatch_indices('-').map(|(at, _)| &id[..at]);
         let service = self.services.get(id);
         service.or_else(|| prefixes.find_map(|prefix| self.bundles.get(prefix))).copied()
@@ -296,7 +293,8 @@ impl<'a> Relations<'a> {
 /// A score that is not a plain number counts as mandatory. A set may have its own.
 fn colocation_bond(cib: &Document, constraint: ElementId, sets: &[ElementId]) -> Bond {
     let mut scores = sets.iter().chain([&constraint]).filter_map(|it| cib.attr(*it, "score"));
-    if scores.all(|text| text.parse().is_ok_and(|it: i32| it.unsigned_abs() < INFINITE_SCORE)) {
+    let is_finite = |score: i32| score.saturating_abs() < Score::INFINITY.value();
+    if scores.all(|text| text.parse().is_ok_and(is_finite)) {
         Bond::Preference
     } else if is_by_node(cib, constraint) {
         Bond::Node

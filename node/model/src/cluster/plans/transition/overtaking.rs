@@ -73,14 +73,12 @@ impl Overtaking {
 
 impl Transition {
     /// The key of a synapse's order.
-    #[doc(hidden)]
     pub fn order_of(&self, synapse: u32) -> OrderKey {
         let own = OrderKey { transition: self.number, action: self.action(synapse).id };
         self.inherited(synapse).map_or(own, |running| running.key)
     }
 
     /// The synapse of an order of this plan, or of an earlier one that this plan continues.
-    #[doc(hidden)]
     pub fn find(&self, order: OrderKey) -> Option<u32> {
         if order.transition == self.number {
             self.synapse_of(order.action)
@@ -90,13 +88,11 @@ impl Transition {
     }
 
     /// The action of such an order.
-    #[doc(hidden)]
     pub fn action_of(&self, order: OrderKey) -> Option<&GraphAction> {
         self.find(order).map(|synapse| self.action(synapse))
     }
 
     /// The order of a synapse, if an earlier plan gave it.
-    #[doc(hidden)]
     pub fn inherited(&self, synapse: u32) -> Option<Running> {
         self.carried_as(synapse)?.running
     }
@@ -113,13 +109,11 @@ impl Transition {
     }
 
     /// The number of synapses that the engine has planned. All later ones are there because of earlier plans.
-    #[doc(hidden)]
     pub fn planned_count(&self) -> usize {
         self.overtaking.planned
     }
 
     /// The graph as the engine has planned it.
-    #[doc(hidden)]
     pub fn planned_graph(&self) -> Graph {
         let synapses = self.graph.synapses[..self.planned_count()].to_vec();
         Graph { attributes: self.graph.attributes.clone(), synapses }
@@ -138,7 +132,6 @@ impl Transition {
     }
 
     /// The withheld synapses, each with a synapse from an earlier plan that it depends on.
-    #[doc(hidden)]
     pub fn withheld(&self) -> &BTreeMap<u32, u32> {
         &self.overtaking.dependence.withheld
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, Synapse};
+use lockstep_engine::value::Score;
 
 use super::candidates::Candidates;
 use crate::cluster::plans::action::{is_on_connection, is_probe};
@@ -14,7 +15,7 @@ use crate::cluster::plans::urgency::{Ranked, Urgency};
 
 /// Pacemaker's infinite priority: such a synapse also follows a failed input, and is carried out
 /// after an abort.
-pub(in crate::cluster::plans) const INFINITY: i32 = 1_000_000;
+pub(in crate::cluster::plans) const INFINITY: i32 = Score::INFINITY.value();
 
 /// Synapses whose inputs are complete, and that have no result yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,0 +1,109 @@
+//! Whether anything may run on a node, and what follows for its name.
+
+use std::borrow::Cow;
+
+use lockstep_engine::value::boolean;
+
+use super::Occupancy;
+use crate::cluster::life::{self, Event, Hello, Life, Phase};
+use crate::cluster::plans::policy::Reached;
+use crate::cluster::status;
+use crate::orders::tenure::Tenant;
+
+impl<'c> Occupancy<'c> {
+    /// The life of a node; `None` if it has never joined.
+    pub(in crate::cluster) fn life(self, node: &str) -> Option<Cow<'c, Life>> {
+        if self.cib.has_lives() {
+            self.nodes.lives.get(node).map(Cow::Borrowed)
+        } else {
+            self.derive_life(node).map(Cow::Owned)
+        }
+    }
+
+    /// Whether a service may be running on a node.
+    pub(in crate::cluster) fn may_run_services(self, node: &str) -> bool {
+        self.life(node).is_some_and(|life| life.phase.may_run_services())
+            || self.nodes.is_distrusted(node)
+    }
+
+    /// Whether a service could run twice if a new machine joined under this name.
+    pub(in crate::cluster) fn is_name_in_use(self, node: &str) -> bool {
+        let is_kept =
+            self.life(node).is_some_and(|life| life.keeps_name()) || self.nodes.is_distrusted(node);
+        is_kept && self.guards_name(node)
+            || self.nodes.was_removed_cut_off(node) && self.cib.is_fencing_enabled()
+    }
+
+    /// Whether a node that may run services keeps its name and its place in the configuration until it is fenced.
+    pub(in crate::cluster) fn is_guarded(self, node: &str) -> bool {
+        let is_ours = match self.nodes.remote.get(node) {
+            None => !status::is_remote_state(self.cib, node),
+            // Unmanaged services outlast the connection.
+            Some(Reached::Remote) => status::has_connection(self.cib, node) || !self.is_idle(node),
+            // The cluster itself stops such a machine.
+            Some(Reached::Guest | Reached::Container) => false,
+        };
+        self.cib.is_configured && self.cib.is_fencing_enabled() && is_ours
+    }
+
+    /// A fenced remote node has neither a connection nor a history, but may still run.
+    fn guards_name(self, node: &str) -> bool {
+        self.is_guarded(node) || self.nodes.is_cut_off(node) && self.cib.is_fencing_enabled()
+    }
+
+    /// Why an executor would be refused now. An executor that has joined is refused as late.
+    pub(crate) fn refusal_of(
+        self,
+        node: &str,
+        tenant: Tenant,
+        has_services: bool,
+    ) -> Option<life::Refusal> {
+        let life = self.life(node);
+        let refusal = life::next(life.as_deref(), &self.hello(node, tenant, has_services)).err()?;
+        // The released levels take each process with the node's journal for the node.
+        let is_other = life.is_some_and(|life| life.tenant.journal != tenant.journal);
+        (self.cib.has_lives() || is_other || refusal != life::Refusal::NameIsTaken)
+            .then_some(refusal)
+    }
+
+    pub(in crate::cluster) fn hello(self, node: &str, tenant: Tenant, has_services: bool) -> Event {
+        let is_guarded = self.guards_name(node);
+        let is_idle = self.is_idle(node);
+        Event::Hello(Hello { tenant, has_services, is_idle, plan: self.plans.planned, is_guarded })
+    }
+
+    /// Whether a node stays in the configuration even if a new one lacks it, because a service may be running there.
+    pub(in crate::cluster) fn has_to_stay(self, node: &str) -> bool {
+        if !self.cib.has_lives() {
+            return self.is_online_or_expected(node);
+        }
+        self.nodes.lives.get(node).is_some_and(|life| {
+            life.phase == Phase::Up
+                || (self.may_run_services(node)
+                    || self.may_receive(node)
+                    || self.nodes.log_age.may_await(node))
+                    && !status::is_remote_state(self.cib, node)
+        })
+    }
+
+    /// The absent nodes that the next plan has to wait for, in a group whose voters run on these nodes.
+    pub(crate) fn doubtful_absences<'a>(
+        self,
+        voters: impl Iterator<Item = &'a String>,
+    ) -> Vec<&'c str> {
+        if !self.nodes.may_be_old(voters)
+            || status::option(self.cib, "startup-fencing").and_then(boolean) == Some(false)
+        {
+            return Vec::new();
+        }
+        let ended = self.nodes.lives.iter().filter(|(_, life)| !life.phase.is_open());
+        let is_doubtful = |node: &&str| {
+            !self.nodes.log_age.has_seen(node)
+                && !self.nodes.is_distrusted(node)
+                && !self.nodes.is_remote(node)
+                && status::node_id(self.cib, node).is_some()
+                && self.is_guarded(node)
+        };
+        ended.map(|(node, _)| node.as_str()).filter(is_doubtful).collect()
+    }
+}

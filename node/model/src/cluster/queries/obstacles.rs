@@ -1,0 +1,75 @@
+//! What keeps an action from being carried out until a node is back or fenced. The graph does not show it.
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::GraphAction;
+
+use crate::cluster::Cluster;
+use crate::cluster::claims::request_of;
+use crate::cluster::ledger::Rival;
+use crate::cluster::levels::rivals::FailedProbes;
+use crate::cluster::status::Presence;
+
+/// Each names its node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Obstacle<'c> {
+    /// The node may run an instance that leaves no room for another one.
+    Rival(&'c str),
+    /// The node was fenced during a migration, and may still complete it.
+    Migration(&'c str),
+}
+
+impl Cluster {
+    pub(crate) fn obstacle_to(&self, action: &GraphAction) -> Option<Obstacle<'_>> {
+        self.obstacle_if(FailedProbes::ProveNothing, action)
+    }
+
+    fn obstacle_if(
+        &self,
+        failed_probes: FailedProbes,
+        action: &GraphAction,
+    ) -> Option<Obstacle<'_>> {
+        let fenced_end = self
+            .migrations
+            .sender_against(action)
+            .or_else(|| self.occupancy().receiver_against(action));
+        let rival = || {
+            if self.cib.has_claims() {
+                self.claim_against(self.plans.transition.as_ref()?.synapse_of(action.id)?)
+            } else {
+                self.rival_of(action, failed_probes)
+            }
+        };
+        fenced_end.map(Obstacle::Migration).or_else(|| rival().map(Obstacle::Rival))
+    }
+
+    /// Whether an action waits for a node. That has no time limit, and a plan that carried the action would withhold all
+    /// related work meanwhile.
+    pub(in crate::cluster) fn waits_for_node(&self, action: &GraphAction) -> bool {
+        self.occupancy().connects_in_vain(action)
+            || self.occupancy().abandons_services(action)
+            || self.obstacle_if(FailedProbes::LowerRoles, action).is_some()
+    }
+
+    /// The node whose claim keeps a due action from getting its own.
+    fn claim_against(&self, synapse: u32) -> Option<&str> {
+        let plan = self.plans.transition.as_ref().filter(|plan| plan.is_due(synapse))?;
+        let request = request_of(plan, synapse).filter(|it| !self.claims.ledger.covers(it))?;
+        let rivals = self.claims.ledger.rivals(&request);
+        // An operator needs the node that is in doubt, and not a sound instance of a clone.
+        let is_sound = |it: &Rival<'_>| {
+            self.nodes.can_answer(&self.cib, it.node)
+                && matches!(self.cib.presence_on(it.node, it.service), Some(Presence::Running(_)))
+        };
+        let named = rivals.iter().find(|it| !is_sound(it)).or(rivals.first());
+        Some(named.map_or(request.node, |rival| rival.node))
+    }
+
+    /// The host that an action would shut down while it still has such a connection. That would count as left running.
+    pub(crate) fn leaver_with_connection<'a>(&self, action: &'a GraphAction) -> Option<&'a str> {
+        let host = &action.node.as_ref().filter(|_| action.to_task() == Task::Shutdown)?.name;
+        let is_here =
+            |guest: &&String| self.cib.connection(guest).is_some_and(|it| it.host == *host);
+        let mut here = self.nodes.machines.keys().filter(is_here);
+        here.any(|guest| self.plans.is_to_start(guest)).then_some(host)
+    }
+}

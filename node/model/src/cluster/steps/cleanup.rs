@@ -1,0 +1,153 @@
+//! Applies a cleanup.
+//!
+//! It deletes the history of a resource on a node, and its fail counts there. What has no history is probed by the next
+//! plan.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use lockstep_engine::parse::Document;
+
+use crate::cluster::Cluster;
+use crate::cluster::command::{Cleanup, CleanupOperation};
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::migrations::{duplicates, marks, traces};
+use crate::cluster::refusal::Refusal;
+use crate::cluster::status::{
+    self, Entry, attributes, base_name, configured_primitives, erase_entries, failures, owned_names,
+};
+use crate::edit;
+
+impl Cluster {
+    pub(in crate::cluster) fn cleanup(
+        &mut self,
+        what: &Cleanup,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if let Some(node) = &what.node
+            && status::find_state(&self.cib, node).is_none()
+            && status::node_id(&self.cib, node).is_none()
+        {
+            return Err(Refusal::UnknownNode(node.clone()));
+        }
+        let wanted = match &what.resource {
+            Some(id) => Some(
+                primitives_of(&self.cib, id).ok_or_else(|| Refusal::UnknownResource(id.clone()))?,
+            ),
+            None => None,
+        };
+        self.fencing.admit(what, wanted.as_ref(), news);
+        let operation = what
+            .operation
+            .as_ref()
+            .map(|operation| (operation.task.as_str(), operation.interval_ms));
+        let new_way = self.cib.has(Feature::LearnsWhatRemains);
+        let configured = configured_primitives(&self.cib);
+        let unreached =
+            self.nodes.lives.keys().filter(|node| self.occupancy().is_out_of_reach(node));
+        let unreached = BTreeSet::from_iter(unreached.cloned());
+        let kept = self.occupancy().unmanaged_guests(|_| true);
+        let mut cleaned = Vec::new();
+        for (node, resource) in known(&self.cib) {
+            let base = base_name(&resource);
+            if what.node.as_ref().is_some_and(|wanted| *wanted != node)
+                || wanted.as_ref().is_some_and(|wanted| !wanted.contains(base))
+                || unreached.contains(&node)
+                // Only the failure of its connection has a remote node fenced.
+                || self.nodes.is_remote(&resource) && self.occupancy().is_lost_with_services(&resource)
+            {
+                continue;
+            }
+            // Counts use the name in the history, or the one that all instances share.
+            let mut counted = failures::clear(&mut self.cib.xml, &node, &resource, operation);
+            counted |= failures::clear(&mut self.cib.xml, &node, base, operation);
+            counted |= duplicates::clear(&mut self.cib.xml, &node, &resource);
+            counted |= marks::clear(&mut self.cib.xml, &node, &resource);
+            let failed = has_failure(&self.cib, &node, &resource, what.operation.as_ref());
+            let history = status::resource_history(&self.cib, &node, &resource).is_some();
+            // A resource that was removed from the configuration is not probed. The engine stops
+            // it, and deletes its history.
+            let remains =
+                !failed && (new_way && !configured.contains(base) || kept.contains(&resource));
+            let forget = history && (what.everything || failed) && !remains;
+            if forget {
+                self.migrations.doubt_guests(
+                    &self.cib,
+                    &self.plans,
+                    &node,
+                    std::slice::from_ref(&resource),
+                );
+                cleaned.append(&mut traces::forget_targets(&mut self.cib.xml, &node, &resource));
+                if new_way {
+                    erase_entries(&mut self.cib.xml, &node, &resource, self.cib.level)
+                } else {
+                    status::forget_resource(&mut self.cib.xml, &node, &resource)
+                }
+            }
+            if forget || counted {
+                cleaned.push(What::Cleaned { resource, node });
+            }
+        }
+        if !cleaned.is_empty() {
+            status::bump(&mut self.cib.xml, "num_updates");
+            news.append(&mut cleaned);
+            let of = what.resource.as_deref().unwrap_or("resources");
+            self.interrupt(&format!("{of} cleaned up"), news);
+        }
+        Ok(())
+    }
+}
+
+/// Names of the primitives in a configured resource, without instance numbers; `None` if there is
+/// no such resource.
+fn primitives_of(cib: &Document, id: &str) -> Option<BTreeSet<String>> {
+    let base = base_name(id);
+    // A CIB without a section of resources has none, even if there are histories.
+    edit::section(cib, "resources")?;
+    if let Some(found) = edit::resource(cib, id).or_else(|| edit::resource(cib, base)) {
+        return Some(owned_names(edit::primitives(cib, found)));
+    }
+    // It may have been removed from the configuration, but still have a history.
+    let known = known(cib).into_iter().map(|(_, resource)| resource);
+    let matching: BTreeSet<_> = known
+        .map(|resource| base_name(&resource).to_owned())
+        .filter(|resource| resource == base)
+        .collect();
+    (!matching.is_empty()).then_some(matching)
+}
+
+/// Every resource with a history or a fail count, with the node.
+fn known(cib: &Document) -> BTreeSet<(String, String)> {
+    let mut known = BTreeSet::new();
+    for (node, state) in status::states(cib) {
+        for (resource, _) in status::histories(cib, state) {
+            known.insert((node.to_owned(), resource.to_owned()));
+        }
+        for name in attributes::transient_names(cib, node) {
+            if let Some(resource) = failures::resource_of(&name) {
+                known.insert((node.to_owned(), resource.to_owned()));
+            }
+        }
+    }
+    known
+}
+
+/// Whether an operation of a resource on a node had an unexpected result.
+fn has_failure(
+    cib: &Document,
+    node: &str,
+    resource: &str,
+    wanted: Option<&CleanupOperation>,
+) -> bool {
+    let Some(history) = status::resource_history(cib, node, resource) else {
+        return false;
+    };
+    let is_wanted = |entry: &Entry<'_>| {
+        wanted.is_none_or(|wanted| entry.is_of(&wanted.task, wanted.interval_ms))
+    };
+    let mut entries = status::entries(cib, history).filter(is_wanted);
+    entries.any(Entry::has_failed)
+}

@@ -1,0 +1,152 @@
+//! Corrects the engine's input.
+//!
+//! The engine only knows what Pacemaker's scheduler knows. The cluster knows more: the lives of nodes, migrations without
+//! a result, and half-broken machines. [`CORRECTIONS`] writes that into the CIB before each plan, and
+//! [`Cluster::run_engine`] adds what only holds for one run of the engine.
+
+use lockstep_engine::assign::COUNTS_PRIMARIES;
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::SharedText;
+use lockstep_engine::time::Timestamp;
+
+use super::removed_clones::hide_removed_in_maintenance;
+use super::shut_out;
+use super::unsteady::lift_restrictions;
+use crate::cluster::cib::Cib;
+use crate::cluster::event::What;
+use crate::cluster::fencing::access::doubt_unfencing_after_open_fencings;
+use crate::cluster::levels::feature::Feature::{
+    self, FencesDespiteAttributes, HasLives, LooksBeforeRecovery, RemembersArrivals,
+};
+use crate::cluster::nodes::cure_policy::CurePolicy;
+use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
+use crate::cluster::nodes::unanswered::{avoid_unanswered, forget_answered, forgive_unanswered};
+use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::policy::Planned;
+use crate::cluster::{Cluster, status};
+
+/// A plan that is being made.
+pub(in crate::cluster) struct NextPlan<'a> {
+    pub(super) number: u64,
+    pub(super) now: Timestamp,
+    /// The actions that come before the engine's graph.
+    pub(super) carried: Vec<Carried>,
+    pub(super) news: &'a mut Vec<What>,
+}
+
+impl NextPlan<'_> {
+    pub(super) fn put_first(&mut self, actions: impl IntoIterator<Item = GraphAction>) {
+        self.carried.extend(actions.into_iter().map(|it| Carried::ahead_of(self.number, it)));
+    }
+}
+
+type Correction = fn(&mut Cluster, &mut NextPlan<'_>);
+
+/// The corrections that stay in the replicated CIB, each with the feature that brings it. Their order is part of each
+/// level.
+const CORRECTIONS: [(Feature, Correction); 16] = [
+    // The result of a fencing may be lost with its executor, although the device has taken the node's storage.
+    (HasLives, |cluster, _| doubt_unfencing_after_open_fencings(&mut cluster.cib, &cluster.plans)),
+    // No plan probes a deleted resource on the target of its migration.
+    (RemembersArrivals, |cluster, _| cluster.suspect_removed_arrivals()),
+    // The engine does not fence a lost node that has the attribute `shutdown` or `terminate`.
+    (FencesDespiteAttributes, |cluster, _| {
+        cluster.nodes.hide_excuses_of_lost_nodes(&mut cluster.cib)
+    }),
+    // The engine would promote an instance beside a primary that it may not demote.
+    (HasLives, |cluster, _| count_all_primaries(&mut cluster.cib)),
+    // The log outlasts a site, and its tickets must not.
+    (HasLives, |cluster, plan| cluster.pass_tickets_on(plan.news)),
+    // No probe finds that a guest has left the host of its connection.
+    (HasLives, |cluster, _| cluster.nodes.drop_stale_connections(&mut cluster.cib)),
+    // A connection can end without a stop, and its failure must not expire before the fencing.
+    (HasLives, |cluster, plan| cluster.settle_connections(plan.news)),
+    // A node that was fenced during a migration can send nothing more once it is back or removed.
+    (HasLives, |cluster, plan| {
+        cluster.migrations.settle_senders(&mut cluster.cib, &cluster.nodes, plan.news)
+    }),
+    // No plan probes a deleted resource, so one that may run has to be stopped.
+    (HasLives, |cluster, _| cluster.suspect_unasked()),
+    // A failure must not expire while its stop waits for other actions.
+    (HasLives, |cluster, plan| cluster.renew_unhandled(plan.now, &plan.carried)),
+    // The engine would wait for a removed node, or fence it again.
+    (HasLives, |cluster, _| cluster.nodes.show_removed_as_down(&mut cluster.cib)),
+    // A cleanup may have erased the services that a node has left running.
+    (HasLives, |cluster, _| cluster.show_all_parked_services()),
+    // Where probes are forbidden, the engine takes a service of unknown state for stopped.
+    (HasLives, |cluster, plan| cluster.assume_unprobed_run(plan.now)),
+    // The engine knows neither half-broken nodes, nor that a failure on every node has its cause outside.
+    (HasLives, |cluster, plan| cluster.avoid_sick_nodes(plan.now)),
+    // A service that can migrate may run elsewhere, so it is looked for before its recovery.
+    (LooksBeforeRecovery, |cluster, plan| plan.put_first(cluster.inquire(plan.now, &plan.carried))),
+    // The engine only sees half a migration if its target is a member. Earlier inquiries may be outdated.
+    (HasLives, |cluster, plan| {
+        cluster.show_unfinished_arrivals(&plan.carried);
+        cluster.migrations.retire_marks(&mut cluster.cib, &cluster.plans, plan.now);
+    }),
+];
+
+impl Cluster {
+    pub(super) fn correct_state(&mut self, plan: &mut NextPlan<'_>) {
+        for (feature, correct) in CORRECTIONS {
+            if self.cib.has(feature) {
+                correct(self, plan);
+            }
+        }
+    }
+
+    /// Returns the engine's input, and its plan. Only that input has three further corrections:
+    ///
+    /// 1. Services of unknown state count as running where no probe reaches them.
+    /// 2. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
+    /// 3. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
+    pub(super) fn run_engine(
+        &mut self,
+        plan: &mut NextPlan<'_>,
+    ) -> (SharedText, Result<Planned, String>) {
+        let level = self.cib.level;
+        let unfencings = self.failed_unfencings();
+        let hidden = self.shut_out(&unfencings);
+        let result = self.with_suspects_running(|this| {
+            let mut cib = shut_out::hide(&this.cib, &hidden);
+            hide_removed_in_maintenance(&this.cib, &mut cib, plan.now);
+            (
+                this.plans.inputs.share(&cib),
+                this.cib.policy.plan(&cib, plan.number, plan.now, level),
+            )
+        });
+        for unfencing in unfencings {
+            if plan.carried.iter().all(|it| it.action().key != unfencing.key) {
+                plan.put_first([unfencing]);
+            }
+        }
+        result
+    }
+
+    /// Keeps services off the nodes that are bad for them, as far as they can do without these.
+    pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
+        let unanswered =
+            if self.cib.has_lives() { forgive_unanswered(&mut self.cib) } else { Vec::new() };
+        let emptied = lift_restrictions(&mut self.cib);
+        if !self.cib.has(Feature::CuresWithCare) {
+            self.avoid_marked_nodes(&emptied, now);
+            return avoid_unanswered(&mut self.cib, &unanswered, now);
+        }
+        forget_answered(&mut self.cib, &unanswered);
+        // Failures come first, so that no node is emptied onto one on which its services keep failing.
+        let expiries = avoid_failures(&mut self.cib, now);
+        if CurePolicy::of(&self.cib) == CurePolicy::Act {
+            self.avoid_marked_nodes(&emptied, now);
+        }
+        expire_failures(&mut self.cib, &expiries, now);
+    }
+}
+
+/// Lets the engine count every primary that it may not demote. Plans of earlier levels have to stay as they were.
+fn count_all_primaries(cib: &mut Cib) {
+    let states = status::states(cib).map(|(_, state)| state);
+    let unmarked = states.filter(|state| cib.attr(*state, COUNTS_PRIMARIES).is_none());
+    for state in Vec::from_iter(unmarked) {
+        cib.xml.set_attr(state, COUNTS_PRIMARIES, "true");
+    }
+}

@@ -1,0 +1,135 @@
+//! Effects of a plan's fencings.
+
+use lockstep_engine::graph::GraphAction;
+
+use super::departures::NotFenced;
+use crate::cluster::Cluster;
+use crate::cluster::event::What;
+use crate::cluster::fencing::access::{UNFENCED, is_let_in};
+use crate::cluster::fencing::cause::FencingCause;
+use crate::cluster::fencing::records::FencingRecord;
+use crate::cluster::fencing::requests::UNFORESEEN;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::life::Target;
+use crate::cluster::plans::action::{
+    expected_code, is_on, is_switching_off, is_unfencing, meta, parameter,
+};
+use crate::cluster::status::attributes;
+use crate::orders::{OrderKey, Outcome};
+
+impl Cluster {
+    /// Applies the result of a fencing that the node `by` has carried out. Returns whether it has succeeded.
+    pub(super) fn fencing_ended(
+        &mut self,
+        by: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: &mut Outcome,
+        news: &mut Vec<What>,
+    ) -> bool {
+        let mut succeeded = self.cib.meaning(outcome.code).0 == expected_code(action);
+        let Some(target) = action.node.as_ref().map(|node| node.name.as_str()) else {
+            return succeeded;
+        };
+        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
+        // If the node has restarted since, it may be lost again. This result does not say whether it can be fenced then.
+        let is_late =
+            self.occupancy().life(target).is_some_and(|life| order.transition <= life.joined_after)
+                && (succeeded || self.cib.has(Feature::ForgetsEarlierLives));
+        if succeeded
+            && !is_late
+            && let Err(NotFenced::Parked(services)) =
+                self.apply_fencing(target, action, order, &outcome.reason, news)
+        {
+            let services = services.join(", ");
+            let reason = format!(
+                "{target} may have stopped with its watchdog disarmed, and still run {services}"
+            );
+            *outcome = Outcome { began_at: outcome.began_at, ..Outcome::error(reason) };
+            succeeded = false;
+        }
+        if is_switching_off(action) && (is_late || !succeeded) {
+            self.doubt_unfencing(target, news);
+        }
+        self.fencing.history.add(FencingRecord {
+            at: self.cib.time,
+            target: target.to_owned(),
+            action: operation.to_owned(),
+            // After a timeout, the target stands in for the node that did it.
+            by: (by != target).then(|| by.to_owned()),
+            succeeded,
+            detail: outcome.reason.clone(),
+        });
+        if !succeeded && !is_late {
+            *self.fencing.failures.entry(target.to_owned()).or_default() += 1;
+            if is_switching_off(action) {
+                self.fencing.count_failed_request(
+                    &mut self.cib,
+                    &self.nodes,
+                    self.index,
+                    target,
+                    action,
+                    &outcome.reason,
+                );
+            }
+        }
+        succeeded
+    }
+
+    /// Applies a fencing or an unfencing of which a device or a watchdog has said that it succeeded.
+    fn apply_fencing(
+        &mut self,
+        target: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        report: &str,
+        news: &mut Vec<What>,
+    ) -> Result<(), NotFenced> {
+        self.fencing.failures.remove(target);
+        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
+        if operation.eq_ignore_ascii_case("on") && is_let_in(&mut self.cib, target, order) {
+            return Ok(());
+        }
+        if self.cib.has_lives() {
+            let had_failure =
+                matches!(self.fencing.planned_fencing(target), Some(FencingCause::Failed { .. }));
+            self.fence(target, Target::OfPlan(order.transition), Some(report), news)?;
+            if had_failure {
+                // Its failed services may have kept the engine from planning their starts elsewhere.
+                self.plans.wanted.get_or_insert_with(|| format!("{target} was fenced"));
+            }
+        } else {
+            self.node_fenced(target, operation, news);
+        }
+        if is_switching_off(action) {
+            self.fencing.count_fencing(&self.cib, target, news);
+            self.fencing.fulfil_request(&mut self.cib, self.index, target, operation, report);
+        }
+        if meta(action, UNFORESEEN).is_some() {
+            self.interrupt(&format!("{target} was fenced on request"), news);
+        }
+        Ok(())
+    }
+
+    /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage,
+    /// even after an unfencing whose result is yet to come.
+    pub(super) fn doubt_unfencing(&mut self, node: &str, news: &mut Vec<What>) {
+        if !self.cib.has_lives() {
+            return;
+        }
+        let mut was_under_way = false;
+        for plan in self.plans.transition.iter_mut().chain(&mut self.plans.previous) {
+            let open = plan.open_actions().filter(|(_, it)| is_unfencing(it) && is_on(it, node));
+            for synapse in Vec::from_iter(open.map(|(synapse, _)| synapse)) {
+                was_under_way |= plan.confirm(synapse, false);
+            }
+        }
+        let reason = format!("{node} may have lost its storage");
+        if attributes::set_transient(&mut self.cib.xml, node, UNFENCED, None) {
+            self.plans.wanted.get_or_insert_with(|| reason.clone());
+        }
+        if was_under_way {
+            self.interrupt(&reason, news);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Lets an absent node count as lost, because the [log may be old](crate::cluster::nodes::old_log).
+
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::refusal::Refusal;
+use crate::cluster::{Cluster, status};
+
+impl Cluster {
+    /// Applies [`NodeNews::WentOnByForce`](crate::cluster::command::NodeNews::WentOnByForce).
+    pub(in crate::cluster) fn note_force(
+        &mut self,
+        node: &str,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        if !self.cib.has(Feature::DoubtsOldLogs) {
+            return Err(Refusal::Superseded);
+        }
+        self.nodes.log_age.note_force();
+        self.interrupt(&format!("{node} has gone on by force"), news);
+        Ok(())
+    }
+
+    /// Applies [`NodeNews::Unseen`](crate::cluster::command::NodeNews::Unseen). The life stays as it is, because that
+    /// tenure has ended. The engine fences the node for the one that the log may lack.
+    pub(in crate::cluster) fn doubt_absence(
+        &mut self,
+        node: &str,
+        process: u64,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        let life = self.nodes.lives.get(node).filter(|life| life.tenant.process == process);
+        let is_due = self.cib.has(Feature::DoubtsOldLogs)
+            && life.is_some_and(|life| !life.phase.is_open())
+            && !self.nodes.is_remote(node)
+            && !self.nodes.log_age.has_seen(node);
+        if !is_due || !self.nodes.log_age.distrust(node) {
+            return Err(Refusal::Superseded);
+        }
+        status::doubt_departure(&mut self.cib.xml, node);
+        status::bump(&mut self.cib.xml, "num_updates");
+        news.push(What::NodeLost { node: node.to_owned(), clean: false });
+        self.interrupt(&format!("node {node} was not seen since the cluster started"), news);
+        Ok(())
+    }
+}

@@ -1,0 +1,203 @@
+//! Makes plans.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use lockstep_engine::action::Task;
+use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::time::Timestamp;
+
+use super::corrections::NextPlan;
+use super::cycles::ways_out_of_cycles;
+use super::roles::probes_for_promotions;
+use crate::cluster::Cluster;
+use crate::cluster::claims::Backlog;
+use crate::cluster::command::Running;
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::migrations::duplicates;
+use crate::cluster::migrations::inquiries::stops_after_migrations;
+use crate::cluster::migrations::traces::drop_half_migrations;
+use crate::cluster::nodes::journals::MAX_SKIP;
+use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::deletions::deletions_without_stop;
+use crate::cluster::plans::dependence::Input;
+use crate::cluster::plans::history::{Record, SavedPlan};
+use crate::cluster::plans::policy::Planned;
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::refusal::Refusal;
+
+/// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
+const STALE_BYTES: RangeInclusive<usize> = 256 << 10..=4 << 20;
+
+impl Cluster {
+    /// What the next plan takes along, if the leader of `term` has found these orders under way.
+    pub(in crate::cluster) fn carried_with(
+        &self,
+        term: u64,
+        under_way: &[Running],
+    ) -> Result<Vec<Carried>, Refusal> {
+        // A later leader may have given other orders.
+        let is_current = self.leadership.is_some_and(|leadership| leadership.term == term)
+            && self.cib.has(Feature::Overtakes)
+            && under_way.iter().all(|running| self.plans.can_carry(running.key));
+        if !is_current {
+            return Err(Refusal::Superseded);
+        }
+        let latest = self.plans.transition.as_ref();
+        let is_possible = |action: &GraphAction| {
+            let record = action.node.as_ref().and_then(|node| self.nodes.records.get(&node.name));
+            match action.kind {
+                GraphActionKind::Resource => {
+                    record.is_none_or(|record| record.online) && !self.waits_for_node(action)
+                }
+                // The next plan has it again. It may pause for a minute, and would withhold stops meanwhile.
+                GraphActionKind::Cluster => action.to_task() != Task::Fence,
+                GraphActionKind::Pseudo => true,
+            }
+        };
+        let mut carried =
+            latest.map(|plan| plan.remainder(under_way, is_possible)).unwrap_or_default();
+        let older =
+            under_way.iter().filter(|it| latest.and_then(|plan| plan.find(it.key)).is_none());
+        carried.extend(
+            self.plans.previous.iter().flat_map(|plan| plan.revived(older.clone().copied())),
+        );
+        Ok(carried)
+    }
+
+    /// Makes the next plan, which continues the carried actions.
+    pub(in crate::cluster) fn plan(
+        &mut self,
+        number: u64,
+        utc_offset: i32,
+        carried: Vec<Carried>,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        // The numbers of lost plans are not used again.
+        let skips = self.cib.has_lives() && (self.plans.planned + 1..=MAX_SKIP).contains(&number);
+        if number != self.plans.planned + 1 && !skips {
+            return Err(Refusal::Superseded);
+        }
+        self.plans.planned = number;
+        self.nodes.log_age.settle();
+        self.claims.withdraw_unsent_claims(
+            &self.nodes,
+            &carried.iter().filter_map(|it| Some(it.running?.key)).collect(),
+        );
+        let reason = self.plans.wanted.take().unwrap_or_else(|| "periodic recheck".into());
+        let now = Timestamp { seconds: self.cib.time, offset: utc_offset };
+        let mut next = NextPlan { number, now, carried, news };
+        self.correct_state(&mut next);
+        let (input, planned) = self.run_engine(&mut next);
+        let saved = SavedPlan {
+            transition: number,
+            index: self.index,
+            now: now.seconds,
+            utc_offset,
+            reason,
+            digest: planned.as_ref().ok().map(|planned| planned.digest),
+            cib: Arc::default(),
+        };
+        let reason = saved.told_reason().to_owned();
+        self.plans.retire_plan(&self.cib, Record::new(saved, input));
+        self.claims.backlog = Backlog::default();
+        match planned {
+            Ok(planned) => self.begin_plan(planned, reason, next),
+            Err(error) => next.news.push(What::NotPlanned { transition: number, error }),
+        }
+        Ok(())
+    }
+
+    /// Puts the engine's graph into force, behind the actions that have to come first.
+    fn begin_plan(&mut self, planned: Planned, reason: String, mut next: NextPlan<'_>) {
+        let (level, digest) = (self.cib.level, planned.digest);
+        if Feature::MarksDuplicates.is_in(level) {
+            duplicates::mark(&mut self.cib.xml, &planned.graph, &self.migrations.inquiries);
+        }
+        let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
+        let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+        if self.migrations.doubt_absences(&self.cib, &self.plans, &self.nodes, &planned.graph) {
+            next.put_first(self.inquire(next.now, &next.carried));
+        }
+        let input = Input { cib: &self.cib, now: next.now, level, policy: &*self.cib.policy };
+        next.put_first(self.preparations(&planned, &next.carried, input));
+        let NextPlan { number, now, carried, news } = next;
+        let mut transition =
+            Transition::of_plan(number, self.index, now, planned, Some(input), carried)
+                .at_level(level);
+        if self.cib.has_lives() {
+            drop_half_migrations(&self.cib, &mut transition);
+            for deletion in deletions_without_stop(&self.cib, &transition) {
+                transition.confirm(deletion, true);
+            }
+        }
+        news.push(What::Planned { transition: number, digest, actions, reason });
+        self.plans.transition = Some(transition);
+        self.fencing.note_planned_fencings(&self.cib, &self.plans, &self.nodes);
+        self.advance(news);
+    }
+
+    /// The actions that have to come before a graph, although the engine does not order them so.
+    fn preparations(
+        &self,
+        plan: &Planned,
+        carried: &[Carried],
+        input: Input<'_>,
+    ) -> Vec<GraphAction> {
+        let graph = &plan.graph;
+        let planned = graph.synapses.iter().map(|synapse| &synapse.action);
+        let stops = stops_after_migrations(&self.cib, planned.clone(), carried);
+        let mut first = in_turn(stops, plan, carried, input);
+        if self.cib.has_lives() {
+            let earlier = carried.iter().map(Carried::action);
+            let mut known = BTreeSet::from_iter(earlier.clone().map(key_and_node));
+            let early = [
+                ways_out_of_cycles(&self.cib, &self.nodes, graph),
+                probes_for_promotions(&self.cib, &self.nodes, graph),
+            ]
+            .concat();
+            first.extend(early.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
+            first.extend(
+                self.occupancy().fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))),
+            );
+        }
+        first
+    }
+
+    /// Frees the memory of removed elements, which each copy of the CIB would have, too. No byte of the state changes:
+    /// a controller that restores a snapshot also has other numbers for the elements.
+    pub(in crate::cluster) fn compact_cib_if_due(&mut self) {
+        let length = self.plans.history.records().next_back().map_or(0, |plan| plan.input.len());
+        if self.cib.stale_bytes() > length.clamp(*STALE_BYTES.start(), *STALE_BYTES.end()) {
+            self.cib.xml.compact();
+        }
+    }
+}
+
+/// Those of a plan's actions that wait neither for each other nor for an earlier plan. The rest is left to the next plan.
+fn in_turn(
+    mut actions: Vec<GraphAction>,
+    plan: &Planned,
+    carried: &[Carried],
+    input: Input<'_>,
+) -> Vec<GraphAction> {
+    if actions.is_empty() {
+        return actions;
+    }
+    let trial = Transition::of_plan(0, 0, input.now, plan.clone(), Some(input), carried.to_vec());
+    let all = BTreeSet::from_iter(actions.iter().filter_map(|it| trial.synapse_of(it.id)));
+    // In a cycle, an action also waits for itself. No later plan would resolve that.
+    let is_first = |at: u32| {
+        let before = trial.all_before(at);
+        before.intersection(&all).all(|other| trial.all_before(*other).contains(&at))
+    };
+    actions
+        .retain(|it| trial.synapse_of(it.id).is_some_and(|at| trial.is_open(at) && is_first(at)));
+    actions
+}
+
+fn key_and_node(action: &GraphAction) -> (&str, Option<&str>) {
+    (&action.key, action.node.as_ref().map(|node| node.name.as_str()))
+}

@@ -1,0 +1,105 @@
+//! Resources that were removed from the configuration before they could be probed.
+//!
+//! After a cleanup, a resource has no history, so that it is probed. But only configured resources
+//! are probed: one that is removed first would continue to run unnoticed. So a resource that may be
+//! running keeps an empty history until it is probed. If it is removed first, the engine finds that
+//! history of an unknown resource, and stops it.
+//!
+//! The same holds for a resource that was being started on a node that is lost. The node may return, and report
+//! the start long after the resource was removed.
+
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::parse::Document;
+
+use crate::cluster::Cluster;
+use crate::cluster::event::What;
+use crate::cluster::levels::feature::Feature;
+use crate::cluster::migrations::traces;
+use crate::cluster::plans::action::{agent, is_on};
+use crate::cluster::status::{self, base_name, erase_entries, may_run};
+use crate::orders::{Remains, ResultCode};
+
+const REMOVED: (ResultCode, &str) =
+    (ResultCode::UNKNOWN_ERROR, "it was removed before it was probed");
+
+impl Cluster {
+    /// Forgets a resource on a node, and where it was migrated from there, so that the next plan probes it.
+    pub(super) fn forget_for_probe(&mut self, node: &str, resource: &str, news: &mut Vec<What>) {
+        news.append(&mut traces::forget_targets(&mut self.cib.xml, node, resource));
+        if !self.cib.has(Feature::LearnsWhatRemains) {
+            return status::forget_resource(&mut self.cib.xml, node, resource);
+        }
+        erase_entries(&mut self.cib.xml, node, resource, self.cib.level);
+        // Resources that are no longer configured are not probed.
+        self.suspect_unasked();
+    }
+
+    /// The same for all resources of a node, except the connections that it holds.
+    pub(super) fn forget_all_for_probes(&mut self, node: &str, news: &mut Vec<What>) {
+        let state = status::find_state(&self.cib, node).into_iter();
+        let resources = state.flat_map(|state| status::histories(&self.cib, state));
+        let resources = resources.map(|(name, _)| name).filter(|name| !self.nodes.is_remote(name));
+        for resource in Vec::from_iter(resources.map(str::to_owned)) {
+            news.append(&mut traces::forget_targets(&mut self.cib.xml, node, &resource));
+            erase_entries(&mut self.cib.xml, node, &resource, self.cib.level);
+        }
+        self.suspect_unasked();
+    }
+
+    /// Before a node counts as lost: marks the resources that are being started there.
+    pub(in crate::cluster) fn suspect_open_starts(&mut self, node: &str) {
+        if !self.cib.has(Feature::SuspectsOpenStarts) {
+            return;
+        }
+        let starts = self.plans.open_starts().filter(|start| is_on(start, node));
+        for start in starts.cloned().collect::<Vec<_>>() {
+            suspect_service_of(&mut self.cib.xml, node, &start);
+        }
+    }
+
+    /// Marks removed resources that were not probed as running. From level 6 on, that also happens before each plan, whatever
+    /// has left the mark.
+    pub(super) fn suspect_unasked(&mut self) {
+        let mut marked = self.cib.marked_resources(|node, _| self.nodes.records.contains_key(node));
+        if !marked.is_empty() {
+            let configured = self.nodes.configured_or_implied(&self.cib);
+            marked.retain(|(_, resource, _)| !configured.contains(base_name(resource)));
+        }
+        for (node, resource, agent) in marked {
+            let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
+            self.record_failed_probe(&node, &resource, &remains, REMOVED);
+        }
+    }
+
+    /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.
+    pub(super) fn suspect_removed_arrivals(&mut self) {
+        if self.migrations.arrivals.is_empty() {
+            return;
+        }
+        let (configured, traced) =
+            (self.nodes.configured_or_implied(&self.cib), traces::origins(&self.cib));
+        for ((node, resource), sent) in self.migrations.arrivals.clone() {
+            let history = status::resource_history(&self.cib, &node, &resource);
+            let is_seen = configured.contains(base_name(&resource))
+                || history.is_some_and(|history| may_run(&self.cib, history, self.cib.level))
+                || traced.contains_key(&(resource.clone(), node.clone()));
+            let is_online = self.nodes.is_online(&node);
+            if let (Ok(sent), false, true) = (serde_json::from_str(&sent), is_seen, is_online) {
+                status::forget_resource(&mut self.cib.xml, &node, &resource);
+                self.record_failed_probe(
+                    &node,
+                    &resource,
+                    &Remains { task: "monitor".to_owned(), ..sent },
+                    REMOVED,
+                );
+            }
+        }
+    }
+}
+
+/// Replaces what is known about the resource of an action by the mark that it may be running.
+pub(super) fn suspect_service_of(cib: &mut Document, node: &str, action: &GraphAction) {
+    if let Some((primitive, agent)) = action.primitive.as_ref().zip(agent(action)) {
+        status::suspect(cib, node, &primitive.id, &agent);
+    }
+}
