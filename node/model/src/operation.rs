@@ -180,7 +180,7 @@ fn restart(
     // An earlier restart may have left a hold that has expired.
     let is_stopped =
         meta::get(cib, resource, "target-role").and_then(Role::parse) == Some(Role::Stopped);
-    if is_stopped && !hold::is_held(cib, resource) {
+    if is_stopped && !hold::has_hold(cib, resource) {
         return Err(Impossible::Disabled(id.to_owned()));
     }
     if !is_managed(cib, resource) {

@@ -222,7 +222,7 @@ pub fn check_preview(
 }
 
 /// Why the standby of a machine cannot be ended.
-pub fn is_held(node: &str) -> String {
+pub fn standby_refusal(node: &str) -> String {
     format!(
         "the rolling restart keeps {node} in standby until it is restarted; `lockstep cluster restart --cancel` gives \
          the restart up"

@@ -265,12 +265,11 @@ impl Cluster {
         primitives.map(|primitive| base_name(&primitive.id).to_owned()).collect()
     }
 
-    /// In seconds since the epoch.
+    /// The cluster's time, in seconds since the epoch.
     pub(crate) fn time(&self) -> i64 {
         self.cib.time
     }
 
-    /// A disabled device that has taken a node's access. No other device can give that back.
     pub(crate) fn withholding_device(&self, node: &str, enabled: &[Configured]) -> Option<String> {
         self.fencing.withholding_device(&self.cib, &self.plans, node, enabled)
     }
@@ -280,7 +279,6 @@ impl Cluster {
         before(&self.plans, fencing)
     }
 
-    /// The enabled fence devices, at the time of the latest plan.
     pub(crate) fn fence_devices(&self) -> Vec<Configured> {
         fence_devices(&self.cib, &self.plans)
     }
@@ -295,7 +293,6 @@ impl Cluster {
         self.fencing.fencing_streaks(&self.cib)
     }
 
-    /// Whether the planned fencing of a node will begin a hold.
     pub(crate) fn is_about_to_be_held(&self, node: &str) -> bool {
         self.fencing.is_about_to_be_held(&self.cib, node)
     }
@@ -331,7 +328,6 @@ impl Cluster {
         self.cib.disk_announcement(node)
     }
 
-    /// Whether a journal proves that entries were committed which this state lacks.
     pub(crate) fn is_behind(&self, node: &str, journal: u64, progress: Progress) -> bool {
         self.nodes.is_behind(&self.plans, node, journal, progress)
     }
@@ -403,31 +399,22 @@ impl Cluster {
         self.occupancy().obstacle_to_removal(node)
     }
 
-    /// Whether the latest plans have only followed each other, and the engine will never be content. Then they only end if
-    /// one of them waits for all actions.
     pub(crate) fn is_going_round(&self) -> bool {
         self.plans.is_going_round(&self.cib)
     }
 
-    /// The first time after `now` at which a failed probe has expired, if its history ends with it.
     pub(crate) fn next_expiry(&self, now: Timestamp) -> Option<i64> {
         next_expiry(&self.cib, now)
     }
 
-    /// Makes `cib`, a copy of the present state, say that whatever was being migrated to `node` runs there.
-    ///
-    /// A node without quorum cannot know how far such a migration got. The engine would only stop the
-    /// resource on the node that it came from.
     pub(crate) fn assume_arrived(&self, cib: &mut Document, node: &str) {
         assume_arrived(&self.cib, &self.plans, cib, node)
     }
 
-    /// The same for a migration that has no result yet. Only a node without a quorum acts before it has one.
     pub(crate) fn being_sent_as(&self, node: &str, name: &str) -> Option<String> {
         being_sent_as(&self.plans, node, name)
     }
 
-    /// The node that an action would take out of the cluster, if an inquiry still needs a clear answer from it.
     pub(crate) fn unclear_leaver<'a>(&self, action: &'a GraphAction) -> Option<&'a str> {
         self.migrations.unclear_leaver(&self.plans, &self.nodes, action)
     }

@@ -40,7 +40,7 @@ impl Controller {
 
     fn version_to_announce(&self) -> u16 {
         let level = self.cluster.versions().level();
-        if level < self.version && versions::is_held(self.cluster.cib()) {
+        if level < self.version && versions::is_level_held(self.cluster.cib()) {
             level
         } else {
             self.version

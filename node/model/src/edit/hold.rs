@@ -73,7 +73,7 @@ pub(crate) fn release_instance(cib: &mut Document, resource: &str, node: &str) {
 }
 
 /// Whether a resource has a hold of its own.
-pub(crate) fn is_held(cib: &Document, resource: ElementId) -> bool {
+pub(crate) fn has_hold(cib: &Document, resource: ElementId) -> bool {
     cib.children(resource).any(|e| read(cib, e).is_some())
 }
 

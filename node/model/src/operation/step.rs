@@ -272,7 +272,7 @@ fn lift_around(
 
 fn enable(cib: &mut Document, resource: ElementId) -> Vec<String> {
     // The holds of other members stay, unless the whole is held.
-    let held = edit::with_parents(cib, resource).filter(|e| hold::is_held(cib, *e)).last();
+    let held = edit::with_parents(cib, resource).filter(|e| hold::has_hold(cib, *e)).last();
     hold::release(cib, held.unwrap_or(resource));
     meta::remove(cib, resource, ROLE);
     if edit::defaults::get(cib, ROLE).and_then(Role::parse) == Some(Role::Stopped) {

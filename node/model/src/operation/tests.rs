@@ -233,13 +233,13 @@ fn enabling_and_managing_outweigh_the_defaults() {
     let mut cib = parse(text);
     crate::edit::defaults::set(&mut cib, "target-role", "Stopped");
     crate::edit::defaults::set(&mut cib, "is-managed", "false");
-    let is_held = |cib: &Document| {
+    let has_hold = |cib: &Document| {
         let db = crate::cluster::view::resources(cib).remove(0);
         (db.disabled, db.unmanaged)
     };
-    assert_eq!(is_held(&cib), (true, true));
+    assert_eq!(has_hold(&cib), (true, true));
     for step in [Step::Enable("db".into()), Step::Manage("db".into())] {
         step.apply(&mut cib, Timestamp::utc(0)).unwrap();
     }
-    assert_eq!(is_held(&cib), (false, false));
+    assert_eq!(has_hold(&cib), (false, false));
 }

@@ -13,7 +13,7 @@ mod wait;
 use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
-use lockstep_daemon::analysis::rollout::is_held;
+use lockstep_daemon::analysis::rollout::standby_refusal;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
 use lockstep_model::cluster::plans::policy::Policy;
@@ -225,7 +225,7 @@ fn refuse_held(live: &Live, requests: &[AttributeRequest]) -> Outcome {
     let progress = progress.filter(|progress| progress.keeps_standby && progress.is_under_way());
     match progress.and_then(|progress| progress.current) {
         Some(node) if requests.iter().any(|request| request.node == node) => {
-            Err(Failure::new(Exit::NotSafe, is_held(&node)))
+            Err(Failure::new(Exit::NotSafe, standby_refusal(&node)))
         }
         _ => Ok(()),
     }

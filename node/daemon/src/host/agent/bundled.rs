@@ -141,7 +141,7 @@ impl Context {
     }
 
     /// Whether a check holds this task at its [`Gate`].
-    pub(super) fn is_held(&self, task: &str) -> bool {
+    pub(super) fn waits_at_gate(&self, task: &str) -> bool {
         Gate::concerns(task)
             && self
                 .witness
@@ -210,7 +210,7 @@ pub fn act(kind: &str, task: &str, context: &Context) -> ResultCode {
     #[expect(clippy::disallowed_methods, reason = "taking its time is what is asked of it")]
     let sleep = std::thread::sleep;
     sleep(context.duration(task));
-    while context.is_held(task) {
+    while context.waits_at_gate(task) {
         sleep(gate::POLL_INTERVAL);
     }
     let code = perform(promotable, task, context).unwrap_or_else(|Failed { code, reason }| {

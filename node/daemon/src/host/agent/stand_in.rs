@@ -52,7 +52,7 @@ impl StandIn {
     async fn act(&self, operation: &Operation, context: &Context) -> Result<ResultCode, Failed> {
         let task = operation.task.as_str();
         tokio::time::sleep(context.duration(task)).await;
-        while context.is_held(task) {
+        while context.waits_at_gate(task) {
             tokio::time::sleep(super::gate::POLL_INTERVAL).await;
         }
         self.switch_guest(operation).await?;

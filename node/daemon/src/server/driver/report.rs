@@ -12,7 +12,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
-use lockstep_model::cluster::levels::versions::is_held;
+use lockstep_model::cluster::levels::versions::is_level_held;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::votes::{BeforeFencing, Promotion};
@@ -215,7 +215,7 @@ impl<'c> View<'c> {
             configured: cluster.is_configured(),
             configured_at: self.core.configured_at,
             level: Some(cluster.versions().level()),
-            level_held: is_held(self.cluster().cib()),
+            level_held: is_level_held(self.cluster().cib()),
             versions: self.versions_of_voters(),
             nodes: Vec::new(),
             remote_nodes: Vec::new(),

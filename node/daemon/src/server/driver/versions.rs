@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use lockstep_consensus::types::{Members, NodeId};
 use lockstep_model::cluster::command::VERSION;
-use lockstep_model::cluster::levels::versions::{Versions, is_held};
+use lockstep_model::cluster::levels::versions::{Versions, is_level_held};
 
 use super::{CoreHandle, View};
 
@@ -23,7 +23,7 @@ impl View<'_> {
     /// The announced versions. While the level is held, they include what controllers report and do not announce.
     pub(super) fn versions(&self) -> Versions {
         let announced = self.cluster().versions().clone();
-        if !is_held(self.cluster().cib()) {
+        if !is_level_held(self.cluster().cib()) {
             return announced;
         }
         let (reported, names) = (self.health().versions, &self.core.group.status().members.names);

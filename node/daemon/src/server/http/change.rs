@@ -21,7 +21,7 @@ use super::restricted;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
 use crate::analysis::drill::reserve;
-use crate::analysis::rollout::is_held;
+use crate::analysis::rollout::standby_refusal;
 use crate::api::types::{
     AppliedAnswer, AttributeBody, AttributeRequest, CleanupRequest, ConfirmFencedRequest,
     DisableRequest, EventText, FailRequest, HoldRequest, LifetimeText, TicketChangeText,
@@ -104,7 +104,9 @@ async fn check_not_held(core: &CoreHandle, request: &AttributeRequest) -> Result
     }
     let held = core.ask(|view| view.cluster().rollout().held_node().map(str::to_owned)).await;
     match held.flatten().filter(|node| node.eq_ignore_ascii_case(&request.node)) {
-        Some(node) => Err(problem(StatusCode::PRECONDITION_FAILED, is_held(&node), None).into()),
+        Some(node) => {
+            Err(problem(StatusCode::PRECONDITION_FAILED, standby_refusal(&node), None).into())
+        }
         None => Ok(()),
     }
 }

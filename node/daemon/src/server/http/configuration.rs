@@ -14,7 +14,7 @@ use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::{Command, Epoch};
 use lockstep_model::cluster::levels::feature::Feature;
-use lockstep_model::cluster::levels::versions::{HOLD, is_held};
+use lockstep_model::cluster::levels::versions::{HOLD, is_level_held};
 use lockstep_model::cluster::{Refusal, as_patch, is_in_force, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
 use lockstep_model::support::{self, Missing};
@@ -237,7 +237,7 @@ fn refuse_unknown_strategy(cib: &Document, level: u16) -> Result<(), ApiError> {
 
 /// The level never falls, so an older file or a revert must not end the hold on it by the way.
 async fn refuse_to_drop_hold(core: &CoreHandle) -> Result<(), ApiError> {
-    if !core.ask(|view| is_held(view.cluster().cib())).await.ok_or_else(stopping)? {
+    if !core.ask(|view| is_level_held(view.cluster().cib())).await.ok_or_else(stopping)? {
         return Ok(());
     }
     let text =

@@ -113,7 +113,8 @@ pub(in crate::cluster) fn is_let_in(cib: &mut Cib, node: &str, order: OrderKey) 
     true
 }
 
-/// The same for each fencing that the outgoing plan may have ordered. Its result may be lost with its executor.
+/// Has each node unfenced again whose fencing the outgoing plan may have ordered. The result may be lost with its
+/// executor.
 pub(in crate::cluster) fn doubt_unfencing_after_open_fencings(cib: &mut Cib, plans: &Plans) {
     let Some(plan) = &plans.transition else { return };
     let open = plan.ready().map(|it| plan.action(it)).filter(|it| is_switching_off(it));

@@ -6,7 +6,7 @@
 //! level rises, for all controllers at the same index. It never falls, because the log and snapshots
 //! then contain entries of that level; an older controller can no longer take part. Learners do not
 //! count, so a leader gives no vote to a learner that is older than itself. While an operator
-//! [holds](is_held) the level, no controller announces more.
+//! [holds](is_level_held) the level, no controller announces more.
 //!
 //! Everything on which controllers must agree depends on the level, not on the program:
 //!
@@ -35,7 +35,7 @@ pub const OLDEST_RUNNING: u16 = 6;
 
 /// Whether an operator holds the level. That is an option, because older controllers have to replicate it. The level
 /// never falls, so a mistyped value holds it, too.
-pub fn is_held(cib: &Document) -> bool {
+pub fn is_level_held(cib: &Document) -> bool {
     status::option(cib, HOLD).is_some_and(|value| boolean(value) != Some(false))
 }
 

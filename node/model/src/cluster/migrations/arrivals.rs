@@ -136,7 +136,7 @@ impl Migrations {
     }
 }
 
-/// The same for a migration that has no result yet. Only a node without a quorum acts before it has one.
+/// How a migration without a result sends a resource to a node. Only a node without a quorum acts before that result.
 pub(in crate::cluster) fn being_sent_as(plans: &Plans, node: &str, name: &str) -> Option<String> {
     plans.being_sent_to(node).find(|action| resource(action) == Some(name)).and_then(parameter_for)
 }

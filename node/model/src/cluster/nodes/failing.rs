@@ -68,7 +68,8 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<C
     for failures in &all {
         let Some(resource) = failures.resource_in(&read.state) else { continue };
         let is_preset = |name| is_preset(cib, &read.state, resource, name);
-        let (is_soft, is_held) = (is_preset("migration-threshold"), is_preset("failure-timeout"));
+        let (is_soft, is_timeout_preset) =
+            (is_preset("migration-threshold"), is_preset("failure-timeout"));
         let threshold = threshold_for_moves(&read.state, resource);
         let ban = match threshold {
             _ if is_soft && (THRESHOLD..failures::INFINITY).contains(&failures.count) => {
@@ -77,7 +78,7 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<C
             Some(threshold) if failures.is_unanswered => Some(failures.early_ban(threshold)),
             _ => None,
         };
-        let expiry = (is_held && failures.has_expired(now)).then(|| failures.expiry(now));
+        let expiry = (is_timeout_preset && failures.has_expired(now)).then(|| failures.expiry(now));
         ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
         expiries.extend(expiry);
         let Some(ban) = ban else { continue };

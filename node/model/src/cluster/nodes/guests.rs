@@ -99,7 +99,7 @@ impl Nodes {
         stale.collect()
     }
 
-    /// Before a plan: drops those connections. A machine may now run elsewhere, so its guest's services keep a mark.
+    /// Before a plan: drops the stale connections. A machine may now run elsewhere, so its guest's services keep a mark.
     pub(in crate::cluster) fn drop_stale_connections(&self, cib: &mut Cib) {
         for (guest, host) in self.stale_connections(cib) {
             status::forget_resource(&mut cib.xml, &host, &guest);

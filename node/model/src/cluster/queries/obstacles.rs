@@ -64,7 +64,8 @@ impl Cluster {
         Some(named.map_or(request.node, |rival| rival.node))
     }
 
-    /// The host that an action would shut down while it still has such a connection. That would count as left running.
+    /// The host that an action would shut down while it still has the connection to a migrating guest. That
+    /// connection would count as left running.
     pub(crate) fn leaver_with_connection<'a>(&self, action: &'a GraphAction) -> Option<&'a str> {
         let host = &action.node.as_ref().filter(|_| action.to_task() == Task::Shutdown)?.name;
         let is_here =

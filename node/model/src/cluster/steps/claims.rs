@@ -60,8 +60,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Does without the reports of such a journal. All resources are probed on its node: a lost plan may have started
-    /// any of them there, also under another name.
+    /// Does without the reports of a journal that is ahead of the log. All resources are probed on its node: a lost
+    /// plan may have started any of them there, also under another name.
     pub(in crate::cluster) fn catch_up_with(
         &mut self,
         node: &str,

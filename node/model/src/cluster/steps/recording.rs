@@ -19,7 +19,7 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::survivors::doubt_stops_elsewhere;
 use crate::cluster::migrations::traces;
 use crate::cluster::nodes::locks::record_lock;
-use crate::cluster::plans::action::{expected_code, instance, interval_ms, meta};
+use crate::cluster::plans::action::{expected_code, instance, interval_ms, meta, resource};
 use crate::cluster::plans::kind::{Effect, Kind, Then, then};
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::status::{self, failures, recurring};
