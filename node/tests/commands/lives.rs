@@ -6,6 +6,7 @@ mod fenced;
 mod lost_entries;
 mod namesakes;
 mod restarts;
+mod services;
 mod stand_ins;
 
 use crate::harness::machines::{Machines, Setup};

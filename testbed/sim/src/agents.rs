@@ -130,7 +130,8 @@ impl World {
                 operation.resource
             );
             let executor = self.process(machine, Part::Executor);
-            if let Err((rule, what)) = self.checks.orders.begins(executor, &order, &operation.task)
+            if let Err((rule, what)) =
+                self.checks.orders.begins(executor, &order, &operation.task, &self.checks.excuses)
             {
                 self.violate(rule, what);
             }

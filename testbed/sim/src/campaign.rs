@@ -125,5 +125,8 @@ impl Summary {
         self.damaged_files += other.damaged_files;
         self.wrong_clocks += other.wrong_clocks;
         self.grey_faults += other.grey_faults;
+        for (excuse, uses) in &other.excuses {
+            *self.excuses.entry(*excuse).or_default() += uses;
+        }
     }
 }

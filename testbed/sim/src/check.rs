@@ -30,6 +30,7 @@ mod status;
 mod time;
 mod waits;
 
+use super::excuses::Excuses;
 use super::status::Answers;
 pub(super) use commands::CommandChecks;
 pub(super) use commands::RULE as COMMANDS_RULE;
@@ -45,6 +46,7 @@ pub(super) use time::LatePlan;
 pub(super) struct Checks {
     pub(super) answers: Option<Answers>,
     pub(super) commands: CommandChecks,
+    pub(super) excuses: Excuses,
     pub(super) late_plan: LatePlan,
     pub(super) lives: LifeChecks,
     pub(super) log: LogChecks,
@@ -60,6 +62,7 @@ impl Checks {
         Self {
             answers: None,
             commands: CommandChecks::default(),
+            excuses: Excuses::default(),
             late_plan: LatePlan::default(),
             lives: LifeChecks::default(),
             log: LogChecks::new(compare_every),
@@ -75,7 +78,7 @@ impl Checks {
     pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<bytes::Bytes> {
         self.commands.give_up_after(index);
         self.answers = None;
-        (self.lives.index, self.lives.is_rewound) = (index, true);
+        self.lives.give_up_after(index);
         self.orders.give_up_after(plan);
         self.log.give_up_after(index, plan)
     }

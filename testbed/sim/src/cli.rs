@@ -315,12 +315,14 @@ fn told(outcome: &Outcome) -> String {
             total.previews_excused,
         );
     }
+    let uses =
+        total.excuses.iter().map(|(excuse, uses)| format!("\n{uses:>9} times excused: {excuse:?}"));
     format!(
         "{seeds} seeds, {} with findings: {:.1} h of virtual time, {} faults, {} operations, \
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
          {} damaged files, {} wrong clocks, \
-         {} half-broken states, {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest",
+         {} half-broken states, {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest{}",
         found.len(),
         total.time_us as f64 / 3.6e9,
         total.faults,
@@ -342,6 +344,7 @@ fn told(outcome: &Outcome) -> String {
         total.upgrades,
         total.too_old,
         total.restless,
+        String::from_iter(uses),
     )
 }
 

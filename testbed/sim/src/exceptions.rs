@@ -62,21 +62,21 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     (
         "If the log does not know a machine, a copy looks like a boot. An operator lets the cluster fence it.",
-        Unknowable,
+        Limit,
         "check/settled.rs",
-        "may_be_copy",
+        "Excuse::CopyLooksLikeBoot",
     ),
     (
         "A fencing may run again on another executor, if the first one is lost.",
         Unknowable,
         "check/orders.rs",
-        "fences",
+        "Excuse::FencingRepeated",
     ),
     (
         "An order that starts nothing may run again after a crash, if the disk had refused to record it.",
         Unknowable,
         "check/orders.rs",
-        "is_unrecorded",
+        "Excuse::OrderUnrecorded",
     ),
     (
         "A fence device may act late on an order that it already has. The faults are over after that.",
@@ -87,8 +87,8 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     (
         "A node without storage may still carry out earlier orders, and unfence itself. What then runs is checked.",
         Unknowable,
-        "check/lives.rs",
-        "cut_off_process",
+        "check/services.rs",
+        "Excuse::OrderBeforeFencing",
     ),
     (
         "Without devices, a node that signs off need not be reset for its fencing. What runs there is checked.",
@@ -98,15 +98,15 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     (
         "A service whose agent has reported a failure is compared neither with the status nor with the state.",
-        Unknowable,
+        Gap,
         "check/status.rs",
-        "has_failed",
+        "Excuse::ServiceFailed",
     ),
     (
         "A service that a leader has started need not stop without a quorum while its executor follows that leader.",
         Unknowable,
         "check/lives.rs",
-        "is_alone",
+        "Excuse::ExecutorHasLeader",
     ),
     (
         "A controller that has lost its log only follows a leader that has a majority without it.",
@@ -140,7 +140,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     (
         "Logs are only damaged beside a sound majority.",
-        Unknowable,
+        Gap,
         "damage.rs",
         "has_sound_majority_without",
     ),
@@ -152,40 +152,46 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     ("The time of a plan may be wrong by 15 s.", NotYetKnown, "check/time.rs", "TOLERANCE_S"),
     (
-        "`status` may be wrong for 6 or 12 s, while it says that it is behind, and during an action.",
+        "`status` may be wrong for 6 or 12 s, and while it says that it is behind.",
         NotYetKnown,
         "check/status.rs",
         "tolerance_us",
     ),
     (
+        "`status` may be wrong about a service while one of its agents runs.",
+        NotYetKnown,
+        "check/status.rs",
+        "Excuse::ServiceAtWork",
+    ),
+    (
         "`status` need not notice a service that ends on a node in maintenance, or that runs with earlier parameters.",
         AskedFor,
         "check/status.rs",
-        "is_unwatched",
+        "Excuse::ServiceUnwatched",
     ),
     (
         "A confirmation ends a request for fencing.",
         AskedFor,
         "check/commands.rs",
-        "is_confirmation",
+        "Excuse::RequestConfirmed",
     ),
     (
         "Unmanaged services may stay on a node that leaves, and are not compared with the state.",
         AskedFor,
         "check/commands.rs",
-        "may_stay",
+        "Excuse::UnmanagedStays",
     ),
     (
         "A group member need not stop without a quorum while a later one is unmanaged, if `status` names it.",
         AskedFor,
         "check/lives.rs",
-        "precedes_unmanaged",
+        "Excuse::PrecedesUnmanaged",
     ),
     (
         "A configuration whose plans go round in a circle, also in `crm_simulate`, need not come to rest.",
         AskedFor,
         "check/settled.rs",
-        "has_no_rest",
+        "Excuse::NoRest",
     ),
     (
         "A monitor that has failed is begun again by each plan until a cleanup, as in Pacemaker.",
@@ -209,13 +215,13 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "An operator cleans up a failed stop on the only node, without a means of fencing, or with `on-fail=block`.",
         Limit,
         "check/settled.rs",
-        "clean_up_failed_stops",
+        "Excuse::FailedStopCleaned",
     ),
     (
         "A fencing that has failed `fencing-max-attempts` times waits for the next event.",
         AskedFor,
         "check/progress.rs",
-        "has_given_up",
+        "Excuse::FencingGivenUp",
     ),
     (
         "An operator cancels a rolling restart that a fault has stopped, or whose next machine cannot be spared.",
@@ -294,9 +300,9 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     (
         "Where no fencing or quorum can end a namesake's wait, an operator confirms that the first machine is off.",
-        Unknowable,
+        Gap,
         "namesakes.rs",
-        "confirm_predecessors",
+        "Excuse::PredecessorConfirmed",
     ),
     (
         "A witness does not lead, so a broken path between the two nodes beside it may get one fenced.",
@@ -325,8 +331,8 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     (
         "With `requires` below `fencing`, an instance does not count on a remote node, or on one that was lost or unclean.",
         AskedFor,
-        "check/lives.rs",
-        "was_given_up",
+        "check/services.rs",
+        "Excuse::ServiceGivenUp",
     ),
     (
         "After the faults, an operator manages all resources if a change is refused because a service may still run.",
@@ -386,7 +392,27 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "Two resources that have to run both together and apart may start beside each other.",
         AskedFor,
         "check/overlaps/constraints.rs",
-        "is_contradicted",
+        "Excuse::ColocationsContradict",
+    ),
+    (
+        "After lost entries, an order of a lost plan may run again.",
+        Unknowable,
+        "check/orders.rs",
+        "give_up_after",
+    ),
+    ("An operator vouches for a copied controller.", Limit, "namesakes.rs", "vouch_for_copies"),
+    ("An operator repeats a join that has failed.", Limit, "members.rs", "repeat_failed_join"),
+    (
+        "Any error that names a service and a cause explains why that service is down.",
+        Gap,
+        "check/progress.rs",
+        "is_reported",
+    ),
+    (
+        "A configuration without rest gets neither lasting damage nor broken agents.",
+        Gap,
+        "check/settled.rs",
+        "begin_aftermath",
     ),
     ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
@@ -407,13 +433,28 @@ fn each_exception_is_where_the_table_says() {
 }
 
 #[test]
+fn each_counted_excuse_has_its_row() {
+    let source = std::fs::read_to_string(format!("{SOURCES}/excuses.rs")).expect("the source");
+    let (_, rest) = source.split_once("enum Excuse {").expect("the list");
+    let (variants, _) = rest.split_once('}').expect("its end");
+    for variant in variants.split_whitespace().map(|it| it.trim_end_matches(',')) {
+        let name = format!("Excuse::{variant}");
+        assert!(EXCEPTIONS.iter().any(|row| row.3 == name), "{name} has no row");
+    }
+}
+
+#[test]
 #[expect(
     clippy::disallowed_methods,
     reason = "the developer who runs the test wants the page written"
 )]
 fn the_manual_shows_the_table() {
-    let row = |(what, reason, file, _): &(&str, Reason, &str, &str)| {
-        format!("| {what} | {} | `{file}` |\n", reason.text())
+    let row = |(what, reason, file, name): &(&str, Reason, &str, &str)| {
+        format!(
+            "| {what} | {} | `{}` |\n",
+            reason.text(),
+            name.strip_prefix("Excuse::").unwrap_or(file)
+        )
     };
     let rows: String = EXCEPTIONS.iter().map(row).collect();
     let page = std::fs::read_to_string(PAGE).expect("the page");

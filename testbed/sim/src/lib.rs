@@ -30,6 +30,7 @@ mod disk;
 mod drills;
 #[cfg(test)]
 mod exceptions;
+mod excuses;
 mod executor;
 mod failed_syncs;
 mod faults;
@@ -72,11 +73,12 @@ mod world;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 pub use bugs::{BUGS, Bug};
+pub use excuses::Excuse;
 pub use moments::Moment;
 pub use scenario::Profile;
 pub use settings::{SimSettings, run};
@@ -212,6 +214,8 @@ pub struct Summary {
     pub wrong_clocks: u64,
     /// Times that a machine or a path became half broken.
     pub grey_faults: u64,
+    /// Times that each excuse was used.
+    pub excuses: BTreeMap<Excuse, u64>,
 }
 
 /// A rule that was broken.

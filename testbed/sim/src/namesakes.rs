@@ -10,6 +10,7 @@ use lockstep_model::controller::Exclusion;
 
 use super::controller::ControllerProcess;
 use super::disk::Disk;
+use super::excuses::Excuse;
 use super::world::{Event, MachineId, Phase, World, note};
 
 /// Time after the faults for which an operator waits for a quorum without the copies, in microseconds.
@@ -127,6 +128,7 @@ impl World {
         else {
             return;
         };
+        self.checks.excuses.grant(Excuse::PredecessorConfirmed, true);
         note!(self, "OPERATOR: confirms that the earlier {node} is off");
         if !self.machines[machine].services.is_empty() {
             // A namesake runs nothing, so this is the first machine.

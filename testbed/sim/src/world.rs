@@ -357,6 +357,7 @@ impl World {
 
     pub(super) fn into_parts(mut self) -> (Summary, Situations, Trace, Choices) {
         self.summary.events = self.scheduled;
+        self.summary.excuses = self.checks.excuses.into_counts();
         (self.summary, self.situations, self.trace, self.choices)
     }
 

@@ -205,3 +205,18 @@ fn a_rule_that_only_plans_follow_is_named() {
         assert_eq!(named.len(), count, "{option}: {named:?}");
     }
 }
+
+#[test]
+fn a_bundle_that_prefers_a_container_is_reported() {
+    let is_reported = |node: &str, score: &str| {
+        let cib = format!(
+            r#"<cib><configuration><resources><bundle id="web"/></resources><constraints>
+            <rsc_location id="home" rsc="web" node="{node}" score="{score}"/></constraints></configuration></cib>"#
+        );
+        let cib = Document::parse(cib.as_bytes(), &Limits::default()).unwrap();
+        missing(&cib).iter().any(|it| it.is_harmful && it.text.contains("'home'"))
+    };
+    assert!(is_reported("web-1", "10"));
+    assert!(!is_reported("web-1", "-INFINITY"));
+    assert!(!is_reported("host-1", "10"));
+}

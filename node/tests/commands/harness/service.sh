@@ -1,7 +1,7 @@
 #!/bin/sh
 # A service that outlives Lockstep. It runs while the machine's folder has a file RESOURCE.runs, which holds its role.
 # The parameter `file` takes the place of RESOURCE.
-# Files named stop-hangs and stop-fails in that folder change what a stop does.
+# Files named stop-hangs and stop-fails in that folder change what a stop does, and probe-fails what a probe does.
 machine=${0%/ocf/resource.d/*}
 name=${OCF_RESKEY_file:-${OCF_RESOURCE_INSTANCE%:*}}
 state=$machine/$name.runs
@@ -33,6 +33,7 @@ promote | demote)
     echo "$1d" >"$state"
     ;;
 monitor)
+    [ ! -e "$machine/probe-fails" ] || [ "${OCF_RESKEY_CRM_meta_interval:-0}" != 0 ] || exit 1
     [ -e "$state" ] || exit 7
     [ "$(cat "$state")" != promoted ] || exit 8
     ;;

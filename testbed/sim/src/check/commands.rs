@@ -11,6 +11,7 @@ use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
 
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, World};
 use super::primitive_of;
 
@@ -77,7 +78,11 @@ impl World {
             // The cluster believes an operator, whose confirmation may arrive late.
             let confirmed = What::ConfirmedFenced { node: node.clone() };
             let is_confirmation = |effect: &Effect| matches!(effect, Effect::Event(event) if event.what == confirmed && event.index > request.index);
-            if effects.iter().any(is_confirmation) {
+            if self
+                .checks
+                .excuses
+                .grant(Excuse::RequestConfirmed, effects.iter().any(is_confirmation))
+            {
                 continue;
             }
             let result =
@@ -124,7 +129,10 @@ impl World {
             self.checks.commands.unmanaged.get(&machine).is_some_and(|all| all.contains(service))
                 || cib.is_some_and(|cib| is_unmanaged(cib, &state.name, service))
         };
-        let left = state.services.keys().find(|it| !may_stay(it));
+        let left = state
+            .services
+            .keys()
+            .find(|it| !self.checks.excuses.grant(Excuse::UnmanagedStays, may_stay(it)));
         if let Some(service) = left {
             let what = format!("{} has left in order, and {service} still runs there", state.name);
             self.violate(RULE, what);

@@ -10,23 +10,33 @@ use lockstep_model::cluster::{Cluster, view};
 use lockstep_model::controller::Input;
 
 use super::super::cib::STATEFUL;
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, Process, ServiceRole, World};
 use super::commands::is_in_maintenance;
 
 const RULE: &str = "2 (fenced before it is recovered)";
 
+/// The ended tenures, each with its last process and its phase.
+type Ended = BTreeMap<MachineId, (u64, Phase)>;
+
 #[derive(Debug, Default)]
 pub(crate) struct LifeChecks {
     /// The latest index of the log that was checked.
-    pub(super) index: u64,
-    /// The ended tenures at that index: each with its last process, and its phase.
-    ended: BTreeMap<MachineId, (u64, Phase)>,
-    /// Whether entries were lost since. The old log has ends of tenures that were true at their time, and are no news.
-    pub(super) is_rewound: bool,
+    index: u64,
+    /// The ended tenures from each index on at which they have changed.
+    ended: BTreeMap<u64, Ended>,
     /// The journals and processes of executors whose sign-off a controller has taken in.
     heard: BTreeSet<(Process, u64, u64)>,
     /// In a given configuration: the machines that have been lost or due for a fencing since they last ran nothing.
     given_up: BTreeSet<MachineId>,
+}
+
+impl LifeChecks {
+    /// The old log has ends of tenures that were true at their time, and are no news.
+    pub(super) fn give_up_after(&mut self, index: u64) {
+        self.index = index;
+        self.ended.retain(|since, _| *since <= index);
+    }
 }
 
 impl World {
@@ -51,10 +61,7 @@ impl World {
             let life = cluster.life(&state.name).filter(|it| !it.phase.is_open() && !is_doubted)?;
             Some((machine, (life.tenant.process, life.phase.clone())))
         });
-        let mut before = std::mem::replace(&mut self.checks.lives.ended, ended.collect());
-        if std::mem::take(&mut self.checks.lives.is_rewound) {
-            before.extend(self.checks.lives.ended.clone());
-        }
+        let mut ended = Ended::from_iter(ended);
         // The entry that ends the tenure of a removed node also deletes its life.
         let cluster = controller.core.cluster();
         for (at, state) in
@@ -73,7 +80,7 @@ impl World {
         };
         let misreported = self.machines.iter().find_map(|state| misreported(cluster, &state.name));
         let gone = Vec::from_iter((0..self.machines.len()).filter(is_gone));
-        self.checks.lives.ended.extend(gone.into_iter().map(|machine| (machine, (0, Phase::Down))));
+        ended.extend(gone.into_iter().map(|machine| (machine, (0, Phase::Down))));
         let is_back = |at: &MachineId| {
             let state = &self.machines[*at];
             let record = cluster.nodes().get(&state.name);
@@ -85,7 +92,11 @@ impl World {
         if let Some(what) = misreported {
             self.violate(super::COMMANDS_RULE, what);
         }
-        for (machine, end) in self.checks.lives.ended.clone() {
+        let before = self.checks.lives.ended.values().next_back().cloned().unwrap_or_default();
+        if ended != before {
+            self.checks.lives.ended.insert(index, ended.clone());
+        }
+        for (machine, end) in ended {
             if before.get(&machine) != Some(&end) {
                 self.check_end_of_tenure(machine, end.0, &end.1);
             }
@@ -186,10 +197,14 @@ impl World {
             };
             resource.is_some_and(|it| {
                 let is_held = precedes_unmanaged(it, &resources, is_here) && is_named(&it.id);
-                !it.unmanaged
-                    && !is_held
+                is_stopping
+                    && !it.unmanaged
                     && self.configuration.needs_quorum(&it.id)
-                    && (is_known(it) || is_alone)
+                    && !self.checks.excuses.grant(Excuse::PrecedesUnmanaged, is_held)
+                    && !self
+                        .checks
+                        .excuses
+                        .grant(Excuse::ExecutorHasLeader, !is_known(it) && !is_alone)
             })
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.
@@ -201,7 +216,7 @@ impl World {
             .iter()
             .filter(|(name, role)| !may_run(name, **role))
             .map(|(name, _)| name);
-        if let Some(service) = running.find(has_to_stop).filter(|_| is_stopping) {
+        if let Some(service) = running.find(has_to_stop) {
             let number = machine + 1;
             let what = format!(
                 "controller {number} sees no quorum and says that all is stopped on n{number}, where {service} runs"

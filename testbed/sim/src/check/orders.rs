@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_daemon::host::agent::FENCE;
 use lockstep_daemon::host::executor::{Order, OrderKey, REMAINS};
 
+use super::super::excuses::{Excuse, Excuses};
 use super::super::world::{MachineId, Process};
 
 /// Orders that were given, and those that were run.
@@ -68,6 +69,7 @@ impl OrderChecks {
         executor: Process,
         order: &str,
         task: &str,
+        excuses: &Excuses,
     ) -> Result<(), (&'static str, String)> {
         if matches!(task, "demote" | "stop")
             && self.dismissed.contains(&executor)
@@ -81,9 +83,11 @@ impl OrderChecks {
             .unrecorded
             .get(order)
             .is_some_and(|first| first.machine == machine && *first != executor);
-        let before = before.filter(|_| !is_forgotten);
+        let before = before.filter(|_| !excuses.grant(Excuse::OrderUnrecorded, is_forgotten));
         // The executor that operates a fence device may be lost; then another one does it.
-        if let Some(before) = before.filter(|before| !fences || *before == machine) {
+        let is_repeated =
+            |before| excuses.grant(Excuse::FencingRepeated, fences && before != machine);
+        if let Some(before) = before.filter(|before| !is_repeated(*before)) {
             let what = format!(
                 "order {order} is run on n{} and was run on n{} before",
                 machine + 1,

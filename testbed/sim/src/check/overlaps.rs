@@ -85,7 +85,7 @@ impl World {
             let mut before = (1..=*own_plan).rev().take(MAX_INPUTS);
             let configured = before.find(|it| self.input_of(*it, inputs).is_some_and(has_it));
             let mut plans = configured.into_iter().chain([plan]);
-            let is_ordered = |cib: &Document| must_wait(later, *earlier, cib);
+            let is_ordered = |cib: &Document| must_wait(later, *earlier, cib, &self.checks.excuses);
             self.is_exclusive(later, *earlier)
                 || plans.any(|it| self.input_of(it, inputs).is_some_and(is_ordered))
         });

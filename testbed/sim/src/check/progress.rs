@@ -10,14 +10,18 @@ use lockstep_daemon::api::types::ResourceStatus;
 use lockstep_daemon::host::agent::{FENCE, Operation};
 use lockstep_engine::Severity;
 use lockstep_engine::action::Task;
+use lockstep_model::cluster::status;
 
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Phase, ServiceRole, World, note};
 use super::settled::{goes_round, left_to_do};
 use super::status::is_virtual;
 
 pub(crate) const RULE: &str = "13 (it makes progress)";
 
+/// The default of `fencing-max-attempts`.
+const MAX_ATTEMPTS: usize = 10;
 const SECOND_US: u64 = 1_000_000;
 
 /// Time within which a monitor notices a change, in seconds.
@@ -76,9 +80,16 @@ impl World {
         }
         let left = left_to_do(cluster.cib(), plan.number + 1, plan.now).unwrap_or_default();
         // The plan has ended in spite of a failure: the fencing has had its `fencing-max-attempts`.
+        let attempts =
+            status::option(cluster.cib(), "fencing-max-attempts").and_then(|it| it.parse().ok());
+        let failures = cluster.fencings().iter().rev().take_while(|it| !it.succeeded).count();
         let has_given_up = plan.graph.synapses.iter().any(|it| it.action.to_task() == Task::Fence)
-            && cluster.fencings().iter().next_back().is_some_and(|latest| !latest.succeeded);
-        if !left.is_empty() && !has_given_up && !goes_round(cluster.cib(), plan.now) {
+            && failures.max(cluster.fencing_failures() as usize)
+                >= attempts.unwrap_or(MAX_ATTEMPTS);
+        if !left.is_empty()
+            && !self.checks.excuses.grant(Excuse::FencingGivenUp, has_given_up)
+            && !self.checks.excuses.grant(Excuse::NoRest, goes_round(cluster.cib(), plan.now))
+        {
             let what = format!(
                 "the cluster is idle after plan {}, and the engine finds left to do: {}",
                 plan.number,

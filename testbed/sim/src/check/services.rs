@@ -3,6 +3,7 @@
 use lockstep_daemon::host::agent::Operation;
 
 use super::super::cib::Limit;
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Phase, ServiceRole, World};
 
 pub(crate) const NEVER_TWICE: &str = "1 (never active twice)";
@@ -28,7 +29,13 @@ impl World {
         let mut promoted = 0;
         let starts_early = self.configuration.starts_early(id);
         let counted = self.machines.iter().enumerate().filter(|(at, machine)| {
-            machine.has_storage && !(starts_early && self.was_given_up(*at))
+            let mut services = machine.services.keys().chain(machine.on_predecessor.keys());
+            machine.has_storage
+                && services.any(|name| primitive_of(name) == id)
+                && !self
+                    .checks
+                    .excuses
+                    .grant(Excuse::ServiceGivenUp, starts_early && self.was_given_up(*at))
         });
         for (at, machine) in counted.clone() {
             let here = machine.services.iter().chain(&machine.on_predecessor);
@@ -65,7 +72,9 @@ impl World {
         // An order from before a fencing may arrive after it. Rule 1 counts that service once it has storage.
         let state = &self.machines[machine];
         let process = state.executor.as_ref().map(|it| it.core.identity().incarnation);
-        if !state.has_storage && process.is_some() && state.cut_off_process == process {
+        let is_cut_off =
+            !state.has_storage && process.is_some() && state.cut_off_process == process;
+        if self.checks.excuses.grant(Excuse::OrderBeforeFencing, is_cut_off) {
             return;
         }
         let once = match role {

@@ -16,6 +16,7 @@ use lockstep_model::cluster::{Cluster, base_name};
 use lockstep_model::controller::Exclusion;
 use lockstep_model::policy::Engine;
 
+use super::super::excuses::Excuse;
 use super::super::runbooks::Unit;
 use super::super::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
@@ -89,7 +90,9 @@ impl World {
             why == Exclusion::NameIsTaken
                 && self.machine_of(&node).is_some_and(|at| !self.has_named_machine(at))
         });
-        if (is_removing || may_be_copy) && managing_all(cluster).is_some() {
+        if managing_all(cluster).is_some()
+            && (is_removing || self.checks.excuses.grant(Excuse::CopyLooksLikeBoot, may_be_copy))
+        {
             // An unmanaged service holds up the removal and the fencing of its node, and the deletion of its connection.
             self.manage_all();
         } else if !self.waits_for_change() && exemptions(cluster.cib()).next().is_some() {
@@ -135,6 +138,7 @@ impl World {
                 }
                 _ => continue,
             };
+            self.checks.excuses.grant(Excuse::FailedStopCleaned, true);
             self.submit_soon(Command::Cleanup { what });
         }
     }
@@ -264,7 +268,7 @@ impl World {
             Ok(left) => left,
             Err(error) => return Some(format!("the engine refuses the CIB: {error}")),
         };
-        if !left.is_empty() && !self.has_no_rest() {
+        if !left.is_empty() && !self.checks.excuses.grant(Excuse::NoRest, self.has_no_rest()) {
             let plan = cluster.transition()?;
             return Some(format!(
                 "at {} the engine finds left to do: {}; plan {} was made at {}, and is to be looked \
@@ -327,9 +331,7 @@ impl World {
                 let active =
                     resource.active.iter().filter(|it| !is_lost && it.node == machine.name);
                 let believed = active.max_by_key(|activity| (activity.failed, activity.role));
-                if believed.is_some_and(|activity| activity.failed) {
-                    continue;
-                }
+                let has_failed = believed.is_some_and(|activity| activity.failed);
                 let believed = believed.map(|activity| activity.role);
                 let is_fenced = !machine.has_storage && node.is_none_or(|node| !node.online);
                 let here = machine.services.iter().filter(|_| !is_fenced);
@@ -344,7 +346,7 @@ impl World {
                     // Nothing is monitored that is not managed.
                     _ => resource.unmanaged,
                 };
-                if !same {
+                if !same && !self.checks.excuses.grant(Excuse::ServiceFailed, has_failed) {
                     return Some(format!(
                         "{} on {} is taken for {believed:?} and is {real:?}",
                         resource.id, machine.name

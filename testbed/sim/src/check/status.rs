@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::analysis::assessment::{Assessment, Knowledge};
 use lockstep_daemon::api::types::{NodeStatus, ResourceStatus};
+use lockstep_model::cluster::plans::action::meta;
 
 use super::super::agents::is_described_by;
 use super::super::bugs::Bug;
+use super::super::excuses::Excuse;
 use super::super::scenario::Profile;
 use super::super::world::{MachineId, ServiceRole, World, note};
 
@@ -117,9 +119,9 @@ impl World {
                 };
                 if resource.down
                     && is_reached
-                    && !has_failed
                     && self.runs_as_configured(asked, *machine, &resource.id)
-                    && !is_promoting()
+                    && !self.checks.excuses.grant(Excuse::ServiceFailed, has_failed)
+                    && !self.checks.excuses.grant(Excuse::ServiceAtWork, is_promoting())
                 {
                     found.push(Untruth::IsDown { service: service(), node: node.name.clone() });
                 }
@@ -127,8 +129,13 @@ impl World {
         }
         if status.headline.severity == "ok" {
             let missing = self.missing_services(status);
-            let missing =
-                missing.filter(|id| !self.is_at_work(asked, id) && !is_unwatched(status, id));
+            let missing = missing.filter(|id| {
+                !self.checks.excuses.grant(Excuse::ServiceAtWork, self.is_at_work(asked, id))
+                    && !self
+                        .checks
+                        .excuses
+                        .grant(Excuse::ServiceUnwatched, is_unwatched(status, id))
+            });
             found.extend(missing.map(|missing| Untruth::AllIsWell { missing }));
         }
         found
@@ -142,13 +149,15 @@ impl World {
         enabled.map(|one| one.id.clone()).filter(move |id| !runs(id))
     }
 
-    /// Whether an action of a service is under way. No monitor runs until it ends or times out.
+    /// Whether an action of a service is under way. No monitor runs until it ends or times out. An action that
+    /// only waits for its `start-delay` holds no monitor back.
     fn is_at_work(&self, asked: MachineId, resource: &str) -> bool {
         let controller = self.machines[asked].controller.as_ref();
         let plan = controller.and_then(|controller| controller.core.cluster().transition());
         plan.is_some_and(|plan| {
-            let mut primitives =
-                plan.under_way().filter_map(|at| plan.action(at).primitive.as_ref());
+            let actions = plan.under_way().map(|at| plan.action(at));
+            let running = actions.filter(|it| meta(it, "start_delay").is_none_or(|ms| ms == "0"));
+            let mut primitives = running.filter_map(|it| it.primitive.as_ref());
             primitives.any(|one| one.id.split(':').next() == Some(resource))
         })
     }

@@ -181,3 +181,12 @@ fn nodes_are_told_with_all_that_is_to_be_said_of_them() {
         ]
     );
 }
+
+#[test]
+fn a_clone_without_instances_is_disabled() {
+    let cib = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes><node id="1" uname="n1"/></nodes>
+        <resources><clone id="c"><meta_attributes id="m"><nvpair id="max" name="clone-max" value="0"/></meta_attributes>
+        <primitive id="db" class="ocf" provider="p" type="T"/></clone></resources><constraints/></configuration><status/></cib>"#;
+    let cib = Document::parse(cib.as_bytes(), &Limits::default()).unwrap();
+    assert!(resources(&cib)[0].disabled);
+}

@@ -4,6 +4,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, meta};
 
 use super::Work;
+use crate::excuses::{Excuse, Excuses};
 
 /// An order of the configuration, between an action of one resource and an action of another.
 struct Order<'c> {
@@ -14,7 +15,12 @@ struct Order<'c> {
 }
 
 /// Whether one plan with both actions would have to order them.
-pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> bool {
+pub(super) fn must_wait(
+    later: Work<'_>,
+    earlier: Work<'_>,
+    cib: &Document,
+    excuses: &Excuses,
+) -> bool {
     if later.resource == earlier.resource {
         let is_ordered = |clone| meta::get(cib, clone, "ordered").is_some_and(edit::is_true);
         return later.task == earlier.task
@@ -43,7 +49,8 @@ pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> b
                     && is_plain(earlier)
                     && is_together
                     && is_colocation(cib, constraint, "-INFINITY", first, then)
-                    && !is_contradicted(cib, first, then)
+                    && !excuses
+                        .grant(Excuse::ColocationsContradict, is_contradicted(cib, first, then))
             }
             _ => false,
         })
