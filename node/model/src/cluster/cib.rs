@@ -52,6 +52,22 @@ impl Cib {
         feature.is_in(self.level)
     }
 
+    pub(crate) fn has_lives(&self) -> bool {
+        self.has(Feature::HasLives)
+    }
+
+    pub(crate) fn has_claims(&self) -> bool {
+        self.has(Feature::KeepsClaims)
+    }
+
+    pub(super) fn judges_by_kind(&self) -> bool {
+        self.has(Feature::JudgesOutcomesByKind)
+    }
+
+    pub(super) fn inquires(&self) -> bool {
+        self.has(Feature::LooksBeforeRecovery)
+    }
+
     /// The plan with this number that the engine would make, without any correction.
     pub(super) fn plan(&self, number: u64, now: Timestamp) -> Result<Planned, String> {
         self.policy.plan(&self.xml, number, now, self.level)
@@ -79,10 +95,6 @@ impl Cib {
         self.policy.record(&mut self.xml, action, result);
     }
 
-    pub(crate) fn has_claims(&self) -> bool {
-        self.has(Feature::KeepsClaims)
-    }
-
     /// The `transition-key` for the result of an order of this cluster.
     pub(super) fn transition_key(&self, order: OrderKey, expected: i32) -> String {
         let cluster = &self.uuid;
@@ -100,17 +112,9 @@ impl Cib {
         status::option(self, "fencing-enabled").and_then(boolean) != Some(false)
     }
 
-    pub(crate) fn has_lives(&self) -> bool {
-        self.has(Feature::HasLives)
-    }
-
     /// The exit code that decides what a result means, as this group's level understands it.
     pub(super) fn meaning(&self, code: ResultCode) -> ResultCode {
         Feature::meaning(code, self.level)
-    }
-
-    pub(super) fn judges_by_kind(&self) -> bool {
-        self.has(Feature::JudgesOutcomesByKind)
     }
 
     /// The result of an action that no agent has reported, as if it had just ended with the expected code.
@@ -127,9 +131,5 @@ impl Cib {
             restart_for: None,
             node: node.to_owned(),
         }
-    }
-
-    pub(super) fn inquires(&self) -> bool {
-        self.has(Feature::LooksBeforeRecovery)
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes that come and go, and their attributes.
+//! The records, lives and removals of nodes.
 
 pub mod cure_policy;
 pub(super) mod failing;

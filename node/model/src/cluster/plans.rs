@@ -50,7 +50,7 @@ pub(crate) struct Plans {
 }
 
 impl Plans {
-    pub(super) fn time_of_plan(&self) -> Timestamp {
+    pub(super) fn time(&self) -> Timestamp {
         self.transition.as_ref().map_or(Timestamp::utc(0), |plan| plan.now)
     }
 
@@ -76,7 +76,7 @@ impl Plans {
             let on = synapse.action.node.as_ref().map(|on| on.name.as_str());
             synapse.action.to_task() == Task::Shutdown && on == Some(node)
         });
-        leaving.any(|(at, _)| transition.progress(at) == transition::Progress::Done)
+        leaving.any(|(at, _)| transition.progress(at) == Progress::Done)
     }
 
     /// The synapse and action of an order of the present transition that has no result yet.
@@ -94,7 +94,7 @@ impl Plans {
         })
     }
 
-    pub(super) fn plan_acts_on(&self, resource: &str) -> bool {
+    pub(super) fn acts_on(&self, resource: &str) -> bool {
         let running = self.transition.iter().filter(|transition| !transition.is_over());
         let synapses = running.flat_map(|transition| &transition.graph.synapses);
         synapses.filter_map(|synapse| synapse.action.primitive.as_ref()).any(|it| it.id == resource)
@@ -106,7 +106,7 @@ impl Plans {
     }
 
     /// Ends the present plan, and saves the input of its successor.
-    pub(super) fn retire_plan(&mut self, cib: &Cib, successor: Record) {
+    pub(super) fn retire(&mut self, cib: &Cib, successor: Record) {
         if let Some(transition) = &self.transition {
             self.endings.note(transition, cib.time);
         }

@@ -124,7 +124,7 @@ impl Cluster {
         match self.nodes.remote.get(node) {
             // A container gets a new certificate at each start.
             Some(Reached::Container) => {
-                self.cib.connection(node).is_some() || self.plans.plan_acts_on(node)
+                self.cib.connection(node).is_some() || self.plans.acts_on(node)
             }
             _ => record.is_some(),
         }

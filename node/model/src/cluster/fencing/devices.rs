@@ -144,11 +144,11 @@ pub(crate) fn share_a_plug(devices: &[Configured], one: &str, other: &str) -> bo
 
 /// The enabled fence devices, at the time of the latest plan.
 pub(in crate::cluster) fn fence_devices(cib: &Cib, plans: &Plans) -> Vec<Configured> {
-    devices(cib, plans.time_of_plan())
+    devices(cib, plans.time())
 }
 
 pub(super) fn disabled_fence_devices(cib: &Cib, plans: &Plans) -> impl Iterator<Item = Configured> {
-    read(cib, plans.time_of_plan()).into_iter().filter(|device| !device.is_enabled)
+    read(cib, plans.time()).into_iter().filter(|device| !device.is_enabled)
 }
 
 /// All fence devices that are enabled, in the order of the configuration; templates, references and

@@ -2,7 +2,7 @@
 //!
 //! A node with an armed watchdog announces it by a transient attribute, which lasts until the node
 //! restarts. From then on, the watchdog's timer is reset only while the node knows that it [is
-//! trusted](Cluster::is_trusted). If a node has not been trusted for the announced time, it is off,
+//! trusted](crate::cluster::Cluster::is_trusted). If a node has not been trusted for the announced time, it is off,
 //! whatever it can see of the cluster. [`Guard`](crate::controller::Guard) has the numbers.
 
 use lockstep_engine::parse::Document;

@@ -79,7 +79,7 @@ impl Nodes {
         &self,
         voters: impl Iterator<Item = &'a String>,
     ) -> bool {
-        let is_online = |node: &&String| self.is_online(*node);
+        let is_online = |node: &&String| self.is_online(node);
         let mut online = voters.filter(is_online).peekable();
         self.log_age.is_forced
             || online.peek().is_some() && online.all(|node| self.log_age.has_booted(node))

@@ -90,6 +90,14 @@ impl Nodes {
         let is_gone = |node: &&String| cib.has_lives() && self.is_removed(node);
         self.remote_names().filter(is_gone).cloned().collect()
     }
+
+    /// Whether a node was a remote node or guest, and its connection is deleted and stopped. Its executor may still be
+    /// connected, but no plan has anything for it.
+    pub(in crate::cluster) fn is_former_remote(&self, cib: &Cib, node: &str) -> bool {
+        !self.is_remote(node)
+            && status::is_remote_state(cib, node)
+            && cib.connection(node).is_none()
+    }
 }
 
 /// The outcome of checking or awaiting a connection.

@@ -1,4 +1,4 @@
-//! Removes nodes for good, and admits their names again.
+//! Remembers removed nodes, and admits their names again.
 //!
 //! A certificate outlives the removal of its node, so the state remembers the name. No new process of that node takes
 //! part until a machine joins under the name, and from then on only the key of that machine is accepted.
@@ -96,14 +96,6 @@ impl Nodes {
             }
             _ => Restriction::Closed,
         })
-    }
-
-    /// Whether a node was a remote node or guest, and its connection is deleted and stopped. Its executor may still be
-    /// connected, but no plan has anything for it.
-    pub(in crate::cluster) fn is_former_remote(&self, cib: &Cib, node: &str) -> bool {
-        !self.is_remote(node)
-            && status::is_remote_state(cib, node)
-            && cib.connection(node).is_none()
     }
 
     pub(in crate::cluster) fn admit_node(&mut self, node: String, key: [u8; 32]) {

@@ -1,4 +1,4 @@
-//! Keeps services away from half-broken nodes.
+//! The marks of half-broken nodes.
 //!
 //! The leader marks such a node. Each plan then gives it the strongest restriction that costs no service: a machine that
 //! loses packets is better than none. Restrictions are transient attributes, so all tools see what the engine sees.

@@ -6,6 +6,7 @@ use lockstep_engine::value::boolean;
 
 use super::Occupancy;
 use crate::cluster::life::{self, Event, Hello, Life, Phase};
+use crate::cluster::nodes::removal::Obstacle;
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::status;
 use crate::orders::tenure::Tenant;
@@ -105,5 +106,38 @@ impl<'c> Occupancy<'c> {
                 && self.is_guarded(node)
         };
         ended.map(|(node, _)| node.as_str()).filter(is_doubtful).collect()
+    }
+
+    /// Why a node has to stay in the configuration; `None` if no service can be running there.
+    pub(in crate::cluster) fn obstacle_to_removal(self, node: &str) -> Option<Obstacle> {
+        if !self.cib.is_configured || self.nodes.is_former_remote(self.cib, node) {
+            return None;
+        }
+        if self.nodes.is_online(node) {
+            return Some(Obstacle::Online);
+        }
+        let is_lost = self.has_to_stay(node) || self.cib.connection(node).is_some()
+            // A connection that has failed is stopped before its node is fenced.
+            || self.nodes.is_remote(node) && self.is_lost_with_services(node);
+        (self.cib.is_fencing_enabled() && is_lost).then_some(Obstacle::Unfenced)
+    }
+
+    /// Whether services may run on a node that cannot be probed. Its history is everything that is known about them.
+    pub(in crate::cluster) fn is_out_of_reach(self, node: &str) -> bool {
+        self.nodes.lives.get(node).is_some_and(|life| match life.phase {
+            Phase::Parked(_) => true,
+            Phase::Lost if self.nodes.is_remote(node) => self.is_lost_with_services(node),
+            Phase::Lost => self.is_guarded(node),
+            Phase::Up => {
+                let is_connected = || {
+                    status::has_connection(self.cib, node) && self.nodes.can_answer(self.cib, node)
+                };
+                self.nodes.is_remote(node)
+                    && (!is_connected() || self.cib.is_connection_deleted(node))
+                    && self.accounts_for(node)
+                    && !self.is_idle(node)
+            }
+            Phase::Down | Phase::Fenced => false,
+        })
     }
 }

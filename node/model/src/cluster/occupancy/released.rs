@@ -7,7 +7,7 @@ use crate::cluster::life::{Life, Phase};
 use crate::cluster::status;
 use crate::orders::tenure::Tenant;
 
-impl<'c> Occupancy<'c> {
+impl Occupancy<'_> {
     /// The life that a node's record and the CIB amount to.
     pub(in crate::cluster) fn derive_life(self, node: &str) -> Option<Life> {
         let record = self.nodes.records.get(node)?;

@@ -8,12 +8,11 @@ use lockstep_engine::graph::GraphAction;
 
 use super::Occupancy;
 use crate::cluster::life::{Life, Phase};
-use crate::cluster::nodes::removal::Obstacle;
 use crate::cluster::plans::action::resource;
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::status;
 
-impl<'c> Occupancy<'c> {
+impl Occupancy<'_> {
     /// Whether an action stops a deleted connection while its node may run services. The engine does not wait for the
     /// fencing of that node, and no later plan would know it.
     pub(crate) fn abandons_services(self, action: &GraphAction) -> bool {
@@ -63,9 +62,8 @@ impl<'c> Occupancy<'c> {
     }
 
     pub(in crate::cluster) fn may_machine_run(self, guest: &str) -> bool {
-        let (cib, Some(machine)) = (self.cib, self.nodes.machines.get(guest)) else {
-            return false;
-        };
+        let cib = self.cib;
+        let Some(machine) = self.nodes.machines.get(guest) else { return false };
         self.nodes.lives.keys().filter(|host| self.may_run_services(host)).any(|host| {
             status::history_or_trace(cib, host, machine).is_some_and(|history| {
                 let presence = self.cib.presence_in(history);
@@ -83,7 +81,7 @@ impl<'c> Occupancy<'c> {
         self.unmanaged_guests(is_lost)
     }
 
-    /// The connected guests of some kind whose machines are unmanaged.
+    /// The connected guests that `is_meant` accepts, and whose machines are unmanaged.
     pub(in crate::cluster) fn unmanaged_guests(
         self,
         is_meant: impl Fn(&String) -> bool,
@@ -98,39 +96,6 @@ impl<'c> Occupancy<'c> {
             })
         });
         guests.cloned().collect()
-    }
-
-    /// Why a node has to stay in the configuration; `None` if no service can be running there.
-    pub(in crate::cluster) fn obstacle_to_removal(self, node: &str) -> Option<Obstacle> {
-        if !self.cib.is_configured || self.nodes.is_former_remote(self.cib, node) {
-            return None;
-        }
-        if self.nodes.is_online(node) {
-            return Some(Obstacle::Online);
-        }
-        let is_lost = self.has_to_stay(node) || self.cib.connection(node).is_some()
-            // A connection that has failed is stopped before its node is fenced.
-            || self.nodes.is_remote(node) && self.is_lost_with_services(node);
-        (self.cib.is_fencing_enabled() && is_lost).then_some(Obstacle::Unfenced)
-    }
-
-    /// Whether services may run on a node that cannot be probed. Its history is everything that is known about them.
-    pub(in crate::cluster) fn is_out_of_reach(self, node: &str) -> bool {
-        self.nodes.lives.get(node).is_some_and(|life| match life.phase {
-            Phase::Parked(_) => true,
-            Phase::Lost if self.nodes.is_remote(node) => self.is_lost_with_services(node),
-            Phase::Lost => self.is_guarded(node),
-            Phase::Up => {
-                let is_connected = || {
-                    status::has_connection(self.cib, node) && self.nodes.can_answer(self.cib, node)
-                };
-                self.nodes.is_remote(node)
-                    && (!is_connected() || self.cib.is_connection_deleted(node))
-                    && self.accounts_for(node)
-                    && !self.is_idle(node)
-            }
-            Phase::Down | Phase::Fenced => false,
-        })
     }
 
     pub(in crate::cluster) fn is_lost_with_services(self, node: &str) -> bool {

@@ -11,7 +11,7 @@ use crate::cluster::view::{is_in_maintenance, unstoppable};
 use crate::orders::AgentName;
 use crate::orders::tenure::Services;
 
-impl<'c> Occupancy<'c> {
+impl Occupancy<'_> {
     /// The services that run on a node according to its history, or that were migrated there.
     pub(crate) fn known_services(self, node: &str) -> Services {
         let mut services = self.cib.active_resources(node);

@@ -1,4 +1,4 @@
-//! Applies changes of node attributes, and requests to fence a node.
+//! Applies changes of node attributes. A request to fence a node is one of them, or a command of its own.
 
 use crate::cluster::Cluster;
 use crate::cluster::attributes::Ids;

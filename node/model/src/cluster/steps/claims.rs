@@ -38,7 +38,7 @@ impl Cluster {
         differences
     }
 
-    /// Has these [differences](Self::differences) probed.
+    /// Has the [differences](Self::differences) of a node probed.
     pub(in crate::cluster) fn probe_differences(
         &mut self,
         node: &str,

@@ -138,7 +138,7 @@ fn safe_to_forget<'a>(
     let next = cib.policy.plan(&copy, plan.number + 1, plan.now, cib.level);
     let configured = nodes.configured_or_implied(cib);
     places.retain(|place| {
-        // A removed resource is stopped instead: see `unasked`.
+        // A removed resource is stopped instead: see `suspect_unasked`.
         !configured.contains(base_name(place.resource))
             || next.as_ref().is_ok_and(|next| place.is_probed_by(&next.graph))
     });

@@ -137,8 +137,8 @@ impl Cluster {
         self.fencing.failures.remove(node);
     }
 
-    /// Applies [`Command::NodeLost`].
-    pub(in crate::cluster) fn lose(
+    /// Applies the loss or the departure of a node, from level 6 on.
+    fn lose(
         &mut self,
         node: &str,
         process: u64,

@@ -1,6 +1,6 @@
 //! Applies the reports that answer no order: of recurring monitors, and about services that another agent has left.
 //!
-//! An executor reports such a service if its agent or parameters changed while the executor was
+//! An executor reports the latter if its agent or parameters changed while the executor was
 //! disconnected, or if it was removed from the configuration. It gets the history that it would
 //! have if the cluster had seen that. The engine then compares the history with the configuration,
 //! and stops the service in order, if it is allowed to.

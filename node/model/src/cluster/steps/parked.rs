@@ -65,7 +65,7 @@ fn known_role(cib: &Cib, node: &str, resource: &str) -> Option<Role> {
 
 /// Whether fewer primaries of a service are known than it may have.
 fn lacks_primary(cib: &Cib, resource: &str) -> bool {
-    let (cib, service) = (cib, base_name(resource));
+    let service = base_name(resource);
     let primaries = status::states(cib).flat_map(|(node, state)| {
         status::histories(cib, state).filter(move |(name, _)| {
             base_name(name) == service && known_role(cib, node, name) == Some(Role::Promoted)

@@ -101,7 +101,7 @@ impl Cluster {
             cib: Arc::default(),
         };
         let reason = saved.told_reason().to_owned();
-        self.plans.retire_plan(&self.cib, Record::new(saved, input));
+        self.plans.retire(&self.cib, Record::new(saved, input));
         self.claims.backlog = Backlog::default();
         match planned {
             Ok(planned) => self.begin_plan(planned, reason, next),

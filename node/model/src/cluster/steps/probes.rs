@@ -1,4 +1,4 @@
-//! Resources that were removed from the configuration before they could be probed.
+//! Has resources probed again, and keeps track of those that are removed before their probes.
 //!
 //! After a cleanup, a resource has no history, so that it is probed. But only configured resources
 //! are probed: one that is removed first would continue to run unnoticed. So a resource that may be

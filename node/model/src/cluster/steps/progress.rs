@@ -43,7 +43,7 @@ impl Cluster {
     }
 
     /// Asks for another plan if the completed one has left work, and that work has an end.
-    pub(in crate::cluster) fn follow_up(&mut self) {
+    fn follow_up(&mut self) {
         // Real agents may not do what the look ahead assumes.
         if self
             .plans

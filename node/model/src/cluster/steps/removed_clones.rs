@@ -14,7 +14,7 @@ use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status::{self, base_name, configured_primitives, may_run};
 
-/// Takes these instances out of the engine's input.
+/// Takes the instances in maintenance out of `copy`, the engine's input.
 pub(super) fn hide_removed_in_maintenance(cib: &Cib, copy: &mut Cow<'_, Document>, now: Timestamp) {
     if !cib.has_lives() || !may_run_removed_twice(cib) {
         return;
@@ -36,7 +36,7 @@ pub(super) fn hide_removed_in_maintenance(cib: &Cib, copy: &mut Cow<'_, Document
 
 /// Whether several histories show one resource that is not configured. That is quicker to see than the engine's state.
 fn may_run_removed_twice(cib: &Cib) -> bool {
-    let (cib, configured) = (cib, configured_primitives(cib));
+    let configured = configured_primitives(cib);
     let histories = status::states(cib).flat_map(|(_, state)| status::histories(cib, state));
     let mut removed = histories.filter(|(resource, history)| {
         !configured.contains(base_name(resource)) && may_run(cib, *history, cib.level)

@@ -97,7 +97,7 @@ impl Cluster {
     }
 }
 
-/// These include a service that its monitor misses, because that asks with changed parameters.
+/// The services with an open history on a node. A monitor may miss one of them, because it asks with changed parameters.
 fn open_services(cib: &Cib, node: &str) -> Services {
     let open = cib.open_histories(node).into_iter();
     let open = open.map(|(name, agent)| (name, started_by(agent)));
@@ -173,11 +173,7 @@ fn given_up<'a>(
     found
 }
 
-pub(in crate::cluster) fn digests<'c>(
-    cib: &'c Cib,
-    node: &str,
-    resource: &str,
-) -> impl Iterator<Item = &'c str> {
+fn digests<'c>(cib: &'c Cib, node: &str, resource: &str) -> impl Iterator<Item = &'c str> {
     let history = status::resource_history(cib, node, resource).into_iter();
     let entries = history.flat_map(|history| cib.children(history));
     entries.filter_map(|entry| cib.attr(entry, "op-digest"))

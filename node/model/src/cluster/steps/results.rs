@@ -1,4 +1,4 @@
-//! Effects of results on the present plan, and on the next one. [`super::recording`] writes them to the status.
+//! Takes in reports, and applies results to the plans. [`super::recording`] writes them to the status.
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
@@ -132,7 +132,6 @@ impl Cluster {
             self.fencing.withdraw_request(&mut self.cib, &self.nodes, action);
             self.advance(news);
         } else {
-            self.plans.wanted.get_or_insert_with(|| reason.clone());
             self.interrupt(&reason, news);
         }
     }

@@ -1,12 +1,11 @@
 //! Tells the engine whether the cluster relies on watchdogs.
 
 use lockstep_engine::parse::Document;
-use lockstep_engine::value::boolean;
 
+use crate::cluster::Cluster;
 use crate::cluster::cib::watchdogs::HAVE_WATCHDOG;
 use crate::cluster::fencing::self_fencing::configured_wait_ms;
 use crate::cluster::levels::feature::Feature;
-use crate::cluster::{Cluster, status};
 use crate::edit;
 use crate::orders::WATCHDOG_AGENT;
 
@@ -20,12 +19,12 @@ impl Cluster {
     pub fn counts_on_watchdogs(&self) -> Option<u64> {
         let cib = &self.cib;
         let wait_ms = configured_wait_ms(cib)?;
-        let is_off = status::option(cib, "fencing-enabled").and_then(boolean) == Some(false);
+
         let half_goes_on = self.voters.is_multiple_of(2) && has_device(cib);
-        let counts = self.cib.has(Feature::CountsOnWatchdogs)
+        let counts = cib.has(Feature::CountsOnWatchdogs)
             && self.voters > 2
-            && !is_off
-            && !self.cib.has_shared_disks()
+            && cib.is_fencing_enabled()
+            && !cib.has_shared_disks()
             && !half_goes_on;
         // A negative value means: as long as the watchdogs need.
         counts.then(|| u64::try_from(wait_ms).unwrap_or(0))
