@@ -12,9 +12,11 @@ use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::plans::action::is_unfencing;
 use crate::orders::{FENCE, OrderKey, Status};
 
-/// Pause after the first failure, in milliseconds. It doubles after each further one.
+/// Pause after the first failure, in milliseconds.
 const PAUSE_MS: u64 = 1_000;
-/// But never longer than this.
+/// The pause doubles after this many failures. Services are down meanwhile, so it stays a small part of that time.
+const FAILURES_PER_DOUBLING: u32 = 3;
+/// Upper bound on the pause, in milliseconds.
 const PAUSE_MAX_MS: u64 = 60_000;
 
 /// Nodes whose fencing failed.
@@ -64,7 +66,7 @@ impl Retries {
             }
         }
         for (node, &count) in present {
-            let pause_ms = PAUSE_MS << count.saturating_sub(1).min(6);
+            let pause_ms = PAUSE_MS << (count.saturating_sub(1) / FAILURES_PER_DOUBLING).min(6);
             let again_at_ms = now_ms.saturating_add(pause_ms.min(PAUSE_MAX_MS));
             let failed = Failed { count, again_at_ms };
             let known = self.failed.entry(node.clone()).or_insert(failed);
