@@ -24,7 +24,7 @@ const TABLE: &[(&str, &str, &str)] = &[
     (
         "crm_report",
         "-C --corosync -c --cluster -D --max-depth -d --as-directory -e --rsh -L -l --logfile -M -S --single-node \
-         --sos-mode -T --cts --cts-log",
+         -s --sos-mode -T --cts --cts-log -x",
         "leave it out, or use `lockstep report`. Both ask all nodes, and write one archive",
     ),
     ("crm_resource", "-G --get-property", "use --query-xml"),

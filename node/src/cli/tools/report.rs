@@ -27,7 +27,7 @@ pub(super) struct Args {
     #[arg(short, long, value_name = "TIME")]
     to: Option<String>,
     /// The nodes that are of interest
-    #[arg(short, long, value_name = "NODES")]
+    #[arg(short, long, alias = "node", value_name = "NODES")]
     nodes: Option<String>,
     /// User that logs in on other nodes: not needed
     #[arg(short, long, value_name = "USER")]

@@ -179,6 +179,9 @@ pub(super) struct FailCount {
     /// 0 forgets the failures
     #[arg(short = 'v', long, hide = true)]
     attr_value: Option<String>,
+    /// Ignored, as by Pacemaker
+    #[arg(short = 'i', short_alias = 'l', long, alias = "lifetime", hide = true)]
+    attr_id: Option<String>,
     /// Print the value only
     #[arg(short, short_alias = 'Q', long)]
     quiet: bool,

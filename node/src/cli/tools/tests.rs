@@ -69,6 +69,15 @@ fn an_option_that_only_pacemaker_has_names_its_replacement() {
 }
 
 #[test]
+fn options_that_pacemaker_ignores_are_accepted() {
+    for line in
+        ["crm_failcount -r db -G -l reboot -i x", "crm_failcount -r db -D --lifetime=reboot"]
+    {
+        parse::<score::FailCount>(words(line)).unwrap_or_else(|_| panic!("{line}"));
+    }
+}
+
+#[test]
 fn lines_of_real_agents_are_understood() {
     for line in [
         "crm_attribute -N n1 -n cpu -v -10 -l reboot",
