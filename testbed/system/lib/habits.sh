@@ -19,6 +19,13 @@ start_the_real_pacemaker() {
     await has_no_other_manager
 }
 
+# exported_metrics: what Debian's exporter tells Prometheus. Values that depend on time, or on the leader, are left out.
+exported_metrics() {
+    local compared='scrape_success|pacemaker_(nodes|resources|stonith_enabled)|corosync_(member_votes|quorate|quorum_votes)'
+    curl --silent --fail http://10.77.0.1:9664/metrics | grep -E "^(ha_cluster_($compared)\b|# TYPE ha_cluster)" |
+        grep -v 'status="dc"'
+}
+
 use_the_old_tools() {
     local nobody=(setpriv --reuid nobody --regid nogroup --clear-groups)
     on n1 systemctl --quiet is-active pacemaker || fail "the unit pacemaker is not active"
@@ -32,6 +39,7 @@ use_the_old_tools() {
     says n1 '^CLUSTER OK: 3 nodes online' "${nobody[@]}" crm_mon -s || fail "$(on n1 "${nobody[@]}" crm_mon -s 2>&1)"
     says n1 'is running on' "${nobody[@]}" crm_resource -W -r server || fail "crm_resource -W is refused"
     await on n1 test -S /var/run/crm/cib_ro
+    diff "$work/metrics" <(exported_metrics) || fail "the exporter reports something else than with Pacemaker"
 }
 
 reinstall_packages() {
@@ -44,7 +52,6 @@ reinstall_packages() {
 run_the_old_playbook() {
     local machine variables
     [ -z "${LOCKSTEP_WITHOUT_PLAYBOOK:-}" ] || return 0
-    [ -n "${LOCKSTEP_ROLES:-}" ] || { echo "SKIPPED: the playbook needs its roles in LOCKSTEP_ROLES" && return; }
     for machine in "${machines[@]}"; do
         echo "$machine ansible_host=10.77.0.${machine#n} ansible_python_interpreter=/usr/bin/python3"
         # The machines reach no mirror.
