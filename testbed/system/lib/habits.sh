@@ -33,6 +33,8 @@ use_the_old_tools() {
     says n1 'server.*Started' pcs status || fail "pcs: $(on n1 pcs status 2>&1)"
     says n1 'server.*Started' crm status || fail "crmsh: $(on n1 crm status 2>&1)"
     quietly on n1 sh -ec 'pcs cluster cib /root/same.xml; pcs cluster cib-push /root/same.xml'
+    quietly on n1 pcs property set stonith-timeout=90s
+    quietly on n1 crm configure property stonith-timeout=60s
     # Monitoring does not run as root.
     diff <(on n1 crm_mon -1rfA --exclude times) <(on n1 "${nobody[@]}" crm_mon -1rfA --exclude times) ||
         fail "crm_mon shows another user something else"

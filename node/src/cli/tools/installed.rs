@@ -9,6 +9,9 @@ use lockstep_engine::schema::{self, Version};
 /// The second number of the newest schema for answers. The first one is 2.
 const NEWEST: u32 = 42;
 
+/// From this schema on, Pacemaker has options such as `fencing-enabled`. Pacemaker 3.0.0 lacks them, too.
+const NEW_NAMES_SINCE: u32 = 42;
+
 /// Attributes that newer schemas for answers have added: element, attribute, and the second number of the schema.
 const ADDED: &[(&str, &str, u32)] = &[
     ("node", "health", 19),
@@ -36,7 +39,7 @@ const TICKET_ATTRIBUTES: [&str; 4] = ["id", "status", "standby", "last-granted"]
 
 /// Whether the installed programs know only the older names of options and roles.
 pub(super) fn knows_older_names_only() -> bool {
-    cib_schema().is_some_and(|newest| newest < Version::LATEST)
+    minor() < NEW_NAMES_SINCE
 }
 
 fn minor() -> u32 {
@@ -91,7 +94,7 @@ fn trim_tickets(answer: &mut Document) {
 /// Writes the states of nodes in the words of Pacemaker before 2.1.7, if its schemas are installed. Programs of that
 /// time, such as DRBD's fence handlers, take a node whose state is a time for a lost one.
 pub(super) fn word_node_states(cib: &mut Document) {
-    if knows_older_names_only() {
+    if cib_schema().is_some_and(|newest| newest < Version::LATEST) {
         without_times(cib);
     }
 }
