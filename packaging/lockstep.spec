@@ -34,12 +34,31 @@ Recommends:     openssl
 Provides:       corosync = %{corosync}, pacemaker = %{pacemaker}, pacemaker-cli = %{pacemaker}, pacemaker-cli-utils = %{pacemaker}
 # pcs asks for this name. That of RHEL 9 also refuses Pacemaker 3.
 Provides:       pcmk-cluster-manager = %{pacemaker}, pcmk-cluster-manager = 2.1.9, pacemaker-cli = 2.1.9
-Conflicts:      corosync, dlm, pacemaker, pacemaker-cli, pacemaker-cli-utils
+# The empty packages below have the version 0.
+Conflicts:      corosync >= 1, dlm, pacemaker >= 1, pacemaker-cli, pacemaker-cli-utils
 Requires(pre):  /usr/sbin/groupadd, /usr/sbin/useradd
 
 %description tools
 crm_mon, crm_resource, cibadmin and the others by their names, for crmsh, pcs,
 monitoring and scripts that call them. They are links to lockstep.
+
+# crmsh 4.6.2 and newer ask rpm for these two names, and accept no package that only provides them. With the version 0,
+# an upgrade never puts an empty package in the place of a real one.
+%package -n corosync
+Version:        0
+Summary:        Empty package that lets crmsh set up a Lockstep cluster
+Requires:       lockstep-tools
+
+%description -n corosync
+"crm cluster init" and "crm cluster join" need a package with this name.
+
+%package -n pacemaker
+Version:        0
+Summary:        Empty package that lets crmsh set up a Lockstep cluster
+Requires:       lockstep-tools
+
+%description -n pacemaker
+"crm cluster init" and "crm cluster join" need a package with this name.
 
 %install
 mkdir -p %{buildroot}%{_docdir}/lockstep %{buildroot}%{_datadir}/licenses/lockstep
@@ -130,3 +149,7 @@ fi
 /usr/lib/systemd/system/sbd.service.d
 /usr/libexec/pacemaker
 /usr/sbin/*
+
+%files -n corosync
+
+%files -n pacemaker
