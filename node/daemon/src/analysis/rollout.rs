@@ -5,7 +5,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::command::{Lifetime, RolloutStep};
-use lockstep_model::cluster::nodes::rollout::{Rollout, Stage};
+use lockstep_model::cluster::rollout::{Rollout, Stage};
 use lockstep_model::cluster::{attributes, status, view};
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Step};
@@ -222,7 +222,7 @@ pub fn check_preview(
 }
 
 /// Why the standby of a machine cannot be ended.
-pub fn is_held(node: &str) -> String {
+pub fn standby_refusal(node: &str) -> String {
     format!(
         "the rolling restart keeps {node} in standby until it is restarted; `lockstep cluster restart --cancel` gives \
          the restart up"

@@ -73,7 +73,7 @@ pub(crate) fn release_instance(cib: &mut Document, resource: &str, node: &str) {
 }
 
 /// Whether a resource has a hold of its own.
-pub(crate) fn is_held(cib: &Document, resource: ElementId) -> bool {
+pub(crate) fn has_hold(cib: &Document, resource: ElementId) -> bool {
     cib.children(resource).any(|e| read(cib, e).is_some())
 }
 
@@ -96,7 +96,6 @@ pub(crate) fn release(cib: &mut Document, resource: ElementId) {
 }
 
 /// Removes all holds. A copy of the configuration outlives the operations that they belong to.
-#[doc(hidden)]
 pub fn release_all(cib: &mut Document) {
     let all = section(cib, "resources").into_iter().flat_map(|all| cib.children(all));
     for resource in Vec::from_iter(all) {

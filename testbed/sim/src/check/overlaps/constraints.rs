@@ -4,6 +4,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::edit::{self, meta};
 
 use super::Work;
+use crate::excuses::{Excuse, Excuses};
 
 /// An order of the configuration, between an action of one resource and an action of another.
 struct Order<'c> {
@@ -14,7 +15,12 @@ struct Order<'c> {
 }
 
 /// Whether one plan with both actions would have to order them.
-pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> bool {
+pub(super) fn must_wait(
+    later: Work<'_>,
+    earlier: Work<'_>,
+    cib: &Document,
+    excuses: &Excuses,
+) -> bool {
     if later.resource == earlier.resource {
         let is_ordered = |clone| meta::get(cib, clone, "ordered").is_some_and(edit::is_true);
         return later.task == earlier.task
@@ -42,7 +48,9 @@ pub(super) fn must_wait(later: Work<'_>, earlier: Work<'_>, cib: &Document) -> b
                 later.task == "start"
                     && is_plain(earlier)
                     && is_together
-                    && keeps_apart(cib, constraint, first, then)
+                    && is_colocation(cib, constraint, "-INFINITY", first, then)
+                    && !excuses
+                        .grant(Excuse::ColocationsContradict, is_contradicted(cib, first, then))
             }
             _ => false,
         })
@@ -95,10 +103,23 @@ fn orders(cib: &Document, constraint: ElementId) -> Vec<Order<'_>> {
     pairs.map(|(first, then)| Order { first, then, is_symmetrical, is_mandatory }).collect()
 }
 
-fn keeps_apart(cib: &Document, constraint: ElementId, one: Work<'_>, other: Work<'_>) -> bool {
+/// Whether another colocation demands that two resources run together. The engine obeys only one of the two.
+fn is_contradicted(cib: &Document, one: Work<'_>, other: Work<'_>) -> bool {
+    let section = edit::section(cib, "constraints").into_iter();
+    let mut colocations = section.flat_map(|it| cib.children_named(it, "rsc_colocation"));
+    colocations.any(|it| is_colocation(cib, it, "INFINITY", one, other))
+}
+
+fn is_colocation(
+    cib: &Document,
+    constraint: ElementId,
+    score: &str,
+    one: Work<'_>,
+    other: Work<'_>,
+) -> bool {
     let attr = |name| cib.attr(constraint, name);
     let is_about = |work, name| attr(name).is_some_and(|id| is_part_of(cib, work, id));
-    attr("score") == Some("-INFINITY")
+    attr("score") == Some(score)
         && ["rsc-role", "with-rsc-role"].iter().all(|it| attr(it).is_none_or(|it| it == "Started"))
         && (is_about(one, "rsc") && is_about(other, "with-rsc")
             || is_about(one, "with-rsc") && is_about(other, "rsc"))
