@@ -7,13 +7,15 @@ pub(super) mod map;
 pub(super) mod quorum;
 mod reload;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use lockstep_base::bounded;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{LinksAnswer, MemberText, QuorumAnswer};
 use lockstep_daemon::host::founding::QDEVICE;
+use lockstep_daemon::host::founding::conf::Parsed;
 use lockstep_daemon::host::founding::origin::Origin;
 use lockstep_daemon::server::daemon::copies::{self, Voter};
 use lockstep_model::cluster::status;
@@ -193,6 +195,9 @@ pub(super) struct Daemon {
     /// Test configuration and exit
     #[arg(short)]
     test: bool,
+    /// The configuration to test
+    #[arg(short, value_name = "FILE", default_value = copies::COROSYNC)]
+    conf: PathBuf,
     /// Run in foreground
     #[arg(short)]
     foreground: bool,
@@ -202,11 +207,13 @@ pub(super) fn daemon(arguments: &Daemon) -> Outcome {
     if arguments.version {
         return output::print(&format!("Corosync Cluster Engine, version '{VERSION}'\n"));
     }
-    if arguments.test && Path::new(copies::COROSYNC).exists() {
-        Ok(())
-    } else {
-        refuse("`systemctl start lockstep` starts it")
+    if !arguments.test {
+        return refuse("`systemctl start lockstep` starts it");
     }
+    let wrong =
+        |why: String| Failure::new(Exit::Config, format!("{}: {why}", arguments.conf.display()));
+    let text = bounded::text(&arguments.conf).map_err(|error| wrong(error.to_string()))?;
+    Parsed::new(&text).map(drop).map_err(|error| wrong(error.to_string()))
 }
 
 /// Whether the caller is `pcs quorum unblock`.
@@ -229,6 +236,20 @@ fn refuse(instead: &str) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_named_file_is_tested() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let conf = folder.path().join("edited.conf");
+        let test = |text: &str| {
+            std::fs::write(&conf, text).expect("a file");
+            daemon(&Daemon { version: false, test: true, conf: conf.clone(), foreground: false })
+        };
+        let voters = [Voter::new("1".into(), "n1".into(), "10.0.0.1:4748")];
+        assert!(test(&copies::corosync_conf("web", &voters)).is_ok());
+        let refused = test("totem {\n").expect_err("the section does not end");
+        assert!(refused.message.contains("edited.conf: line "), "{}", refused.message);
+    }
 
     #[test]
     fn an_edited_file_is_not_said_to_be_in_force() {
