@@ -33,8 +33,8 @@ const DEEDS: [Task; 8] = [
     Task::Reload,
     Task::Fence,
 ];
-/// How Pacemaker's tools begin that agents may call.
-const PREFIXES: [&str; 5] = ["attrd", "cib", "corosync", "crm", "stonith"];
+/// How Pacemaker's tools begin that agents may call. `crm` and `stonith` belong to other packages, which stay.
+const PREFIXES: [&str; 5] = ["attrd", "cib", "corosync", "crm_", "stonith_"];
 
 /// Says what Lockstep does otherwise with Pacemaker's configuration. Refuses what would do harm,
 /// unless `force`.
