@@ -13,8 +13,8 @@ runs:
     - shell: bash
       env:
         SCRIPT: ${{ inputs.script }}
-        # These cases cannot be downloaded in the recorded form, and Debian lacks SUSE's agents.
-        LOCKSTEP_LEAVE_OUT: calls of its tools|SAP HANA
+        # These cases cannot be downloaded in the recorded form, and Debian lacks SUSE's agents and a role for Pacemaker.
+        LOCKSTEP_LEAVE_OUT: calls of its tools|SAP HANA|public role
       run: |
         testbed/system/get-cases
         mkdir -p ~/cache ~/tmp
