@@ -171,12 +171,20 @@ impl Search<'_> {
     fn location(&mut self, constraint: ElementId) {
         let cib = self.cib;
         let attr = |name| cib.attr(constraint, name).unwrap_or_default();
-        let is_bundle = |id| edit::resource(cib, id).is_some_and(|it| cib.name(it) == "bundle");
-        let (bundle, node) = (attr("rsc"), attr("node"));
-        let replica = node.rsplit_once('-').filter(|(_, number)| number.parse::<u32>().is_ok());
-        if replica.is_some_and(|(owner, _)| is_bundle(owner))
+        let is_bundle =
+            |id: &str| edit::resource(cib, id).is_some_and(|it| cib.name(it) == "bundle");
+        let is_container = |node: &&str| {
+            let replica = node.rsplit_once('-');
+            replica.is_some_and(|(owner, number)| number.parse::<u32>().is_ok() && is_bundle(owner))
+        };
+        let is_ban = |it| cib.attr(it, "score").is_some_and(|score| score.starts_with('-'));
+        let in_rules =
+            cib.descendants(constraint).filter(|it| cib.attr(*it, "operation") == Some("eq"));
+        let mut nodes = in_rules.filter_map(|it| cib.attr(it, "value")).chain([attr("node")]);
+        let bundle = attr("rsc");
+        if let Some(node) = nodes.find(is_container)
             && is_bundle(bundle)
-            && !attr("score").starts_with('-')
+            && !cib.subtree(constraint).any(is_ban)
         {
             self.found.push(Missing {
                 place: cib.nearest_position(constraint),

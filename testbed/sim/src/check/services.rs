@@ -13,6 +13,11 @@ pub(crate) fn primitive_of(resource: &str) -> &str {
     resource.split_once(':').map_or(resource, |(id, _)| id)
 }
 
+/// A service without its agent. The instances of a unique clone keep their numbers.
+fn instance_of(service: &str) -> &str {
+    service.rsplit_once(':').map_or(service, |(instance, _)| instance)
+}
+
 impl World {
     fn limit(&self, resource: &str) -> Option<Limit> {
         let limits = &self.configuration.limits;
@@ -105,7 +110,7 @@ impl World {
             return;
         }
         let missed = services.iter().find(|(name, role)| {
-            **role == ServiceRole::Promoted && primitive_of(name) == primitive_of(service)
+            **role == ServiceRole::Promoted && instance_of(name) == instance_of(service)
         });
         if let Some((name, _)) = missed {
             let what = format!("n{} demotes {service}, and {name} is promoted", machine + 1);

@@ -252,12 +252,13 @@ fn is_settled(cluster: &Cluster) -> bool {
     cluster.wanted().is_none() && cluster.transition().is_some_and(|plan| plan.is_over())
 }
 
-/// Whether the cluster has settled, and its plan was made for the present time.
+/// Whether the cluster has settled, and its plan was made for the present time. Another controller's clock may have
+/// put that plan a few seconds ahead.
 fn is_idle(cluster: &Cluster, now: i64) -> bool {
     is_settled(cluster)
         && cluster.transition().is_some_and(|plan| {
             let next = plan.graph.attributes.recheck_by.filter(|by| *by > plan.now.seconds);
-            (plan.now.seconds..next.unwrap_or(i64::MAX)).contains(&now)
+            cluster.time_ahead(now).is_none() && next.is_none_or(|next| now < next)
         })
 }
 
