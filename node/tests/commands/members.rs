@@ -215,10 +215,17 @@ fn three_machines_become_a_cluster_and_one_is_replaced_and_one_leaves() {
     });
     assert_eq!(seen.leader, Some(2));
     three.kill();
+    wait_for(|| {
+        let status: Result<Status, _> =
+            serde_json::from_slice(&two.ask(&["status", "--json"]).stdout);
+        let nodes = status.map_err(|error| error.to_string())?.nodes;
+        ensure(!nodes.iter().any(|node| node.name == "n3" && node.online), || format!("{nodes:?}"))
+    });
     let replace = ["cluster", "replace", "n3", "--config", &two.config()];
     let token = good(&replace, "");
     let mut again = Machine::new(home.path(), "n3");
-    assert!(again.join(&token).status.success());
+    let joined = again.join(&token);
+    assert!(joined.status.success(), "{joined:?}");
     again.start();
     for machine in [&one, &two, &again] {
         machine.until("its successor votes", |members| vote(members, &[1, 2, 4]));

@@ -3,6 +3,7 @@
 use lockstep_node::config::Timers;
 
 use crate::harness::machines::{DB, Machines, Setup, pair};
+use crate::harness::{ensure, wait_for};
 
 const MONITOR: &str = r#"<op id="often" name="monitor" interval="1s"/>"#;
 
@@ -62,11 +63,11 @@ fn the_old_service_of_a_worker_that_is_put_back_to_a_snapshot_is_stopped() {
     let mut machines = Machines::running(&Setup { timers, ..Setup::new(&["n1", "w1"], "w1") });
     machines.until_db_runs_on(&["w1"]);
     machines.wire("w1");
-    machines.ok("cp -a w1 .snapshot; lockstep resource ban db w1");
+    machines.ok("mkdir saved; cp -a w1 saved; lockstep resource ban db w1");
     machines.until_db_runs_on(&["n1"]);
     machines.settle();
     machines.kill("w1");
-    machines.ok("rm -r w1; mv .snapshot w1");
+    machines.ok("rm -r w1; mv saved/w1 .");
     assert_eq!(machines.db_hosts(), ["n1", "w1"]);
     machines.start("w1");
     machines.until_db_runs_on(&["n1"]);
@@ -85,10 +86,10 @@ fn services_start_after_the_controller_is_put_back_behind_the_term_of_a_worker()
         machines.until_node("w1", |node| node.connected);
         machines.until("lockstep resource wait --timeout 10");
     };
-    restart(&mut machines, "cp -a n1 .snapshot");
+    restart(&mut machines, "mkdir saved; cp -a n1 saved");
     restart(&mut machines, "true");
     restart(&mut machines, "true");
-    restart(&mut machines, "rm -r n1; mv .snapshot n1");
+    restart(&mut machines, "rm -r n1; mv saved/n1 .");
     await_later_plan(&machines);
     machines.until_db_runs_on(&["w1"]);
 }
@@ -118,9 +119,13 @@ fn a_group_member_does_not_stop_under_a_deleted_one() {
     machines.ok(": >calls; touch n1/stop-hangs");
     machines.ok(r#"cibadmin --delete --force --xml-text '<primitive id="app"/>'"#);
     machines.until("grep 'stop app on n1' calls");
-    machines.ok("lockstep constraint location both w1 --score 50");
-    await_later_plan(&machines);
-    assert_eq!(machines.calls(), "stop app on n1\n");
+    let plans = || machines.log("n1").matches("because the configuration changed").count();
+    let earlier = plans();
+    machines.ok("lockstep resource move both w1");
+    wait_for(|| ensure(plans() > earlier, || machines.log("n1")));
+    // The controller answers after it has sent the first orders of that plan.
+    machines.status().unwrap();
+    assert!(!machines.log("n1").contains("db_stop_0"));
     machines.ok("rm n1/stop-hangs");
     machines.until_db_runs_on(&["w1"]);
 }

@@ -42,7 +42,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "inquiries",
         page: "operate/virtual-machines.md#when-something-fails",
-        source: "node/model/src/cluster/probes/whereabouts.rs",
+        source: "node/model/src/cluster/migrations/inquiries.rs",
         benefit: "a guest that runs elsewhere is not started again",
         harm: "the recovery of a guest waits for its slowest probe",
         switch: "`allow-migrate=false`",
@@ -69,7 +69,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "early moves",
         page: "operate/half-broken.md#ask-the-service",
-        source: "node/model/src/cluster/plans/unanswered.rs",
+        source: "node/model/src/cluster/nodes/unanswered.rs",
         benefit: "a service that never answers on a node leaves it after one warm-up",
         harm: "the services that run with it move, too",
         switch: WARN,
@@ -132,7 +132,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "the default stickiness",
         page: "operate/everyday.md",
-        source: "node/model/src/cluster/configuration.rs",
+        source: "node/model/src/cluster/steps/configuration.rs",
         benefit: "a node that returns causes no second outage",
         harm: "the load stays uneven",
         switch: "`resource-stickiness=0`",
@@ -186,7 +186,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "staying after a failed migration",
         page: "operate/virtual-machines.md#when-something-fails",
-        source: "node/model/src/cluster/probes/whereabouts/marks.rs",
+        source: "node/model/src/cluster/migrations/marks.rs",
         benefit: "a guest keeps running",
         harm: "its host is not emptied",
         switch: "`allow-migrate=false`",

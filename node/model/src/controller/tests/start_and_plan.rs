@@ -72,7 +72,7 @@ fn fencing_without_a_device_fails_and_is_tried_again_later_and_later() {
     let fence = [cluster_step("stonith", "n3", &[])];
     // Other actions are done meanwhile.
     let more = [cluster_step("stonith", "n3", &[]), step("db_stop_0", "n1", &[])];
-    let mut sim = Sim::running(&[&fence, &more, &fence, &fence, &fence, &fence]);
+    let mut sim = Sim::running(&[&fence, &more, &fence, &fence, &fence, &fence, &fence, &fence]);
     let failed = |sim: &Sim| {
         let done = |event: &&What| matches!(event, What::Done { expected: false, .. });
         sim.events.iter().filter(done).count()
@@ -85,13 +85,17 @@ fn fencing_without_a_device_fails_and_is_tried_again_later_and_later() {
     assert_eq!(failed(&sim), 1);
     sim.pass_time(1_000);
     assert_eq!((failed(&sim), sim.planned()), (2, 3));
+    for failures in [3, 4] {
+        sim.pass_time(1_100);
+        assert_eq!(failed(&sim), failures);
+    }
     sim.pass_time(1_100);
-    assert_eq!(failed(&sim), 2);
+    assert_eq!(failed(&sim), 4, "the pause has doubled");
     sim.pass_time(1_000);
-    assert_eq!(failed(&sim), 3);
+    assert_eq!(failed(&sim), 5);
     // A change that may have fixed it is a reason not to wait.
     sim.configure();
-    assert_eq!(failed(&sim), 4);
+    assert_eq!(failed(&sim), 6);
 }
 
 #[test]
