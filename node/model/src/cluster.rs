@@ -5,7 +5,7 @@
 //! leader knows (connections, orders under way) is in [`crate::controller`].
 //!
 //! Six parts own most of that state, and each only uses those before it: [`Cib`], [`Plans`], [`Nodes`], [`Migrations`],
-//! [`Fencing`] and [`Claims`]. [`Occupancy`] reads from them what may run on a node. The [`steps`] of an entry change
+//! [`Fencing`] and [`Claims`]. [`occupancy`] reads from them what may run on a node. The [`steps`] of an entry change
 //! several parts at once.
 
 pub mod changelog;

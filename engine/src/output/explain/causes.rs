@@ -4,7 +4,7 @@ use super::trail::Effect;
 use super::{
     Ban, Colocated, Demand, Explainer, Influence, NodeFact, Obstacle, Operation, ResourceFact, Why,
 };
-use crate::base::id::{NodeId, ResourceId};
+use crate::base::id::{IdSet, NodeId, ResourceId};
 use crate::base::time::{Date, Timestamp};
 use crate::base::value::{self, Score};
 use crate::cib::parse::{ElementId, names};
@@ -281,13 +281,13 @@ impl Explainer<'_> {
 
     /// The nodes that the primitives in a resource are assigned to, in one role if one is given.
     pub(super) fn places(&self, resource: ResourceId, role: Option<Role>) -> Vec<String> {
-        let mut nodes: Vec<NodeId> = Vec::new();
+        let (mut nodes, mut seen) = (Vec::new(), IdSet::new());
         for primitive in self.primitives(resource) {
             let placed = &self.decided.placement.resource[primitive];
             if let Some(node) = placed.node
                 && placed.next_role != Role::Stopped
                 && role.is_none_or(|role| role <= Role::Started || role == placed.next_role)
-                && !nodes.contains(&node)
+                && seen.insert(node)
             {
                 nodes.push(node);
             }

@@ -119,13 +119,13 @@ fn a_group_member_does_not_stop_under_a_deleted_one() {
     machines.ok(": >calls; touch n1/stop-hangs");
     machines.ok(r#"cibadmin --delete --force --xml-text '<primitive id="app"/>'"#);
     machines.until("grep 'stop app on n1' calls");
-    let plans = || machines.log("n1").matches("because the configuration changed").count();
-    let earlier = plans();
+    let earlier = machines.log("n1").len();
+    let news = || machines.log("n1").split_off(earlier);
     machines.ok("lockstep resource move both w1");
-    wait_for(|| ensure(plans() > earlier, || machines.log("n1")));
+    wait_for(|| ensure(news().contains("because the configuration changed"), news));
     // The controller answers after it has sent the first orders of that plan.
     machines.status().unwrap();
-    assert!(!machines.log("n1").contains("db_stop_0"));
+    assert!(!news().contains("db_stop_0"));
     machines.ok("rm n1/stop-hangs");
     machines.until_db_runs_on(&["w1"]);
 }
