@@ -118,6 +118,19 @@ pub fn all(cib: &Document) -> impl Iterator<Item = ElementId> {
     section.flat_map(|section| cib.children(section))
 }
 
+/// Ids of the constraints that name a resource.
+pub fn naming(cib: &Document, id: &str) -> Vec<String> {
+    const NAMES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "id"];
+    let names_it = |constraint: &ElementId| {
+        cib.subtree(*constraint).any(|e| {
+            let is_reference = cib.name(e) == "resource_ref";
+            let mut named = NAMES.iter().filter(|name| is_reference == (**name == "id"));
+            named.any(|name| cib.attr(e, name) == Some(id))
+        })
+    };
+    all(cib).filter(names_it).filter_map(|e| cib.id(e).map(str::to_owned)).collect()
+}
+
 /// Removes a constraint, or the parts into which an upgrade of the schema has split it. Returns whether there was one.
 pub fn remove(cib: &mut Document, id: &str) -> bool {
     let is_meant = |known: &str| known == id || id_before_upgrade(known) == id;

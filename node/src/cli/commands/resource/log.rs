@@ -42,13 +42,30 @@ pub(super) fn run(arguments: &Args) -> Outcome {
 fn paragraph(failure: &FailureText) -> String {
     let at_us = u64::try_from(failure.at).unwrap_or(0) * 1_000_000;
     let when = clock::formatted(at_us, "%Y-%m-%d %H:%M:%S").unwrap_or_default();
-    let written = failure.output.lines().map(|line| format!("  | {line}\n"));
+    let written = failure.output.lines().map(|line| format!("  | {}\n", without_colours(line)));
     format!("{when}  {}\n{}", failure.text, written.collect::<String>())
+}
+
+/// An agent's colour would reach pipes, and outlast its line.
+fn without_colours(line: &str) -> String {
+    let mut parts = line.split("\x1b[");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |plain, part| {
+        match part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix('m') {
+            Some(rest) => plain + rest,
+            None => plain + "\x1b[" + part,
+        }
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_colours_of_an_agent_are_dropped() {
+        assert_eq!(without_colours("a \x1b[1;31mred\x1b[m disk\x1b[2J"), "a red disk\x1b[2J");
+    }
 
     #[test]
     fn a_failure_belongs_to_its_resource_and_to_no_other() {

@@ -6,7 +6,7 @@ use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{ActiveOn, ResourceStatus, Status};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::cluster::{attributes, failures, status};
-use lockstep_model::edit::{self, meta};
+use lockstep_model::edit::{self, constrain, meta};
 use serde::Serialize;
 
 use super::describe;
@@ -149,7 +149,7 @@ pub(super) fn show(arguments: &ShowArgs) -> Outcome {
     let shown = Shown {
         row: row(&cib, resource, &status.resources),
         failures: failures(&cib, resource),
-        constraints: constraints(&cib, &arguments.resource),
+        constraints: constrain::naming(&cib, &arguments.resource),
         definition,
     };
     if arguments.json {
@@ -169,7 +169,7 @@ pub(super) fn show(arguments: &ShowArgs) -> Outcome {
     text += &describe::settings(&cib, resource, look);
     let around = edit::with_parents(&cib, resource).skip(1).filter_map(|e| cib.id(e));
     let ids: Vec<String> =
-        around.flat_map(|id| constraints(&cib, id)).chain(shown.constraints).collect();
+        around.flat_map(|id| constrain::naming(&cib, id)).chain(shown.constraints).collect();
     text += &describe::constraints(&cib, &ids, look);
     let failures = shown.failures.into_iter().map(|one| vec![one.node, one.operation, one.count]);
     text += &output::section("Fail counts", &output::table(&Vec::from_iter(failures)));
@@ -199,21 +199,4 @@ fn failures(cib: &Document, resource: ElementId) -> Vec<Failure> {
     }
     let all = counts.into_iter();
     all.map(|((node, operation), count)| Failure { node, operation, count }).collect()
-}
-
-/// Ids of the constraints that name a resource.
-fn constraints(cib: &Document, id: &str) -> Vec<String> {
-    const NAMES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "id"];
-    let section = edit::section(cib, "constraints");
-    let all = section.into_iter().flat_map(|e| cib.children(e));
-    let names_it = |constraint: ElementId| {
-        cib.subtree(constraint).any(|e| {
-            let is_reference = cib.name(e) == "resource_ref";
-            let mut named = NAMES.iter().filter(|name| is_reference == (**name == "id"));
-            named.any(|name| cib.attr(e, name) == Some(id))
-        })
-    };
-    all.filter(|constraint| names_it(*constraint))
-        .filter_map(|constraint| cib.id(constraint).map(str::to_owned))
-        .collect()
 }

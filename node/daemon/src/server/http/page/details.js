@@ -7,12 +7,13 @@ import { worded } from "./words.js";
 /** Shows names and values, if this user may read them. */
 export async function showDetails(kind, name, isWanted) {
   const [pairs, { members = [] }] = await Promise.all([
-    ask(`/v1/config/settings?${new URLSearchParams({ [kind]: name })}`).catch(() => ({})),
+    ask(`/v1/config/settings?${new URLSearchParams({ [kind]: name, more: true })}`).catch(() => ({})),
     kind === "node" ? ask("/v1/members").catch(() => ({})) : {},
   ]);
   if (!isWanted()) return;
   const controller = members.filter(({ node }) => node === name).map(({ role, address }) => ["controller", `${role} at ${address}`]);
-  const all = [...controller, ...Object.entries(pairs)];
+  const isInWords = ([key]) => key.includes(" ");
+  const all = [...controller, ...Object.entries(pairs).sort((one, other) => isInWords(one) - isInWords(other))];
   show(at("details"), all.flatMap(([key, value]) => [made("dt", {}, key), made("dd", {}, value)]));
   at("details").hidden = !all.length;
 }

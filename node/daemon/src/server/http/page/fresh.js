@@ -26,7 +26,7 @@ function check() {
   const who = last.node ? `The controller of ${last.node}` : "The controller";
   if (isOld && at("old").hidden) {
     at("more").textContent = `It was: ${at("title").textContent}`;
-    at("title").textContent = "Unknown";
+    at("title").textContent = last.node ? `No answer from ${last.node}` : "No answer";
   }
   at("old").hidden = !isOld;
   document.body.classList.toggle("is-old", isOld);

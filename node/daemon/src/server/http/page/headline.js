@@ -43,7 +43,8 @@ export function facts(services, machines) {
 export function showHeadline(status, services, machines) {
   const { severity, title, more = "" } = summary(status, services, machines);
   const hasCards = (status.amiss ?? []).some((problem) => problem.severity !== "notice");
-  at("headline").className = `${severity}${title.length > LONG ? " long" : ""}${hasCards ? " low" : ""}`;
+  const isLow = hasCards || severity === "ok";
+  at("headline").className = `${severity}${title.length > LONG ? " long" : ""}${isLow ? " low" : ""}`;
   at("title").textContent = title;
   at("more").textContent = more;
   at("facts").textContent = facts(services, machines);

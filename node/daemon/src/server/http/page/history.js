@@ -11,6 +11,8 @@ const BACK = 5_000;
 const SHOWN = 60;
 /** How many events are kept for those who want to see everything. */
 const KEPT = 1_000;
+/** What recurs within so many seconds is shown once. */
+const RECURS = 600;
 
 const story = new Story();
 let events = [];
@@ -72,10 +74,26 @@ function plain({ at: seconds, kind, key, node, result, text, expected, transitio
   return { at: seconds, is: expected === false ? "bad" : "plain", kind, plan: transition, text: worded(words) };
 }
 
+/** Keeps the latest of the entries that recur, with their number. A change or a fencing begins a new count. */
+function withoutRepeats(entries) {
+  const latest = new Map();
+  const kept = new Set();
+  for (const one of entries) {
+    if (["change", "fence"].includes(one.is)) latest.clear();
+    const earlier = latest.get(one.text);
+    const recurs = earlier && one.at - earlier.at <= RECURS;
+    const shownAs = recurs ? { ...one, count: (earlier.count || 1) + (one.count || 1) } : one;
+    if (recurs) kept.delete(earlier);
+    kept.add(shownAs);
+    latest.set(one.text, shownAs);
+  }
+  return [...kept];
+}
+
 export function showHistory({ fencing: fencings = [] }) {
   const all = at("everything").checked;
   const told = all ? events.map(plain)
-    : [...withVersions(), ...fencings.map(fencing)].sort((one, other) => one.at - other.at);
+    : withoutRepeats([...withVersions(), ...fencings.map(fencing)].sort((one, other) => one.at - other.at));
   const wanted = at("search").value.trim().toLowerCase();
   const found = told.filter((one) => !wanted || `${dated(one.at)} ${one.by ?? ""}: ${one.text}`.toLowerCase().includes(wanted));
   const latest = found.slice(-shown).reverse();

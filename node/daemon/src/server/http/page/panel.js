@@ -12,6 +12,8 @@ import { showPast } from "./past.js";
 import { clock, described, listed, parsed, worded } from "./words.js";
 
 const ROLLING = "Rolling restart";
+/** How many failures of a service are shown. */
+const FAILURES = 5;
 
 /** What the panel is about. */
 let subject = { kind: null, name: null };
@@ -88,14 +90,17 @@ async function explain(kind, name, isWanted) {
   if (isWanted()) showReasons(told.text);
 }
 
-/** The latest failure of a resource, with what its agent said. */
+/** The latest failures of a resource or its members, with what the agents said, as in `lockstep resource log`. */
 async function showFailure(name, isWanted) {
   const { failures } = await ask("/v1/failures").catch(() => ({ failures: [] }));
-  const latest = failures.findLast(({ key }) => parsed(key).resource === name);
+  const names = [name, ...membersOf(known.services, name).map(({ id }) => id)];
+  const [latest, ...earlier] = failures.filter(({ key }) => names.includes(parsed(key).resource)).slice(-FAILURES).reverse();
   if (!isWanted() || !latest) return;
+  const title = ({ at: seconds, key, node }) => `${clock(seconds)}: could not ${described(key)} on ${node}`;
+  const said = ({ output, text }) => output || worded(text).replace(" now says", " said");
   at("failure").hidden = false;
-  at("failed").textContent = `${clock(latest.at)}: could not ${described(latest.key)} on ${latest.node}`;
-  at("output").textContent = latest.output || worded(latest.text).replace(" now says", " said");
+  at("failed").textContent = title(latest);
+  at("output").textContent = [said(latest), ...earlier.map((one) => `${title(one)}\n${said(one)}`)].map((text) => text.trimEnd()).join("\n\n");
 }
 
 /** Buttons for operations. Only changes are made to them, so the focus stays. */
