@@ -77,7 +77,10 @@ pub fn preview_retirement(
     Present::of(before, now, conditions)?.predict(&begun, |play| {
         play.settle()?;
         match retirement.remaining(play.cib(), now) {
-            None => play.configure(|cib| retirement.finish(cib, now).is_ok()),
+            None => {
+                play.configure(|cib| retirement.finish(cib, now).is_ok());
+                play.add_new_services()?;
+            }
             Some(id) => {
                 play.give_up(id, "nothing is applied");
                 play.configure(|cib| {

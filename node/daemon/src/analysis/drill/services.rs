@@ -175,6 +175,20 @@ impl Services {
         }
     }
 
+    /// Adds the services that only a later configuration has.
+    pub(super) fn add_new(&mut self, mut later: Self) {
+        later.expect_promotions(self);
+        for (resource, at) in later.by_resource {
+            let service = &later.all[at];
+            let at = *self.by_name.entry(service.name.clone()).or_insert_with(|| {
+                self.all.push(service.clone());
+                self.all.len() - 1
+            });
+            self.by_resource.entry(resource).or_insert(at);
+        }
+        self.guests.extend(later.guests);
+    }
+
     /// Lets the outage of those services begin that have lost their role since an earlier state.
     pub(super) fn count_outages_since(&mut self, earlier: &Self) {
         for service in &mut self.all {

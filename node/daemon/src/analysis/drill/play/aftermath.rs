@@ -112,6 +112,14 @@ impl<'b> Play<'b> {
         }
     }
 
+    /// Follows the services that a change of the configuration has added, too.
+    pub(in crate::analysis::drill) fn add_new_services(&mut self) -> Result<(), DrillError> {
+        let read = lockstep_engine::Cluster::read(self.cib(), self.now())?;
+        let services = Services::of(&read.state);
+        self.services.add_new(services);
+        Ok(())
+    }
+
     /// Lets the cluster settle.
     pub(in crate::analysis::drill) fn into_aftermath(mut self) -> Result<Aftermath, DrillError> {
         self.settle()?;
