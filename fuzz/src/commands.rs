@@ -125,6 +125,10 @@ pub enum AnyCommand {
         back: u8,
         message: String,
     },
+    Rename {
+        old: Name,
+        new: Name,
+    },
     /// The difference between the present configuration and an edited one.
     Patch(#[arbitrary(with = few::<Edit, 4>)] Vec<Edit>),
     PatchBytes(Vec<u8>),
@@ -196,6 +200,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Fail { .. }
     | Command::Sign { .. }
     | Command::Annotate { .. }
+    | Command::Rename { .. }
     | Command::PatchConfig { .. }
     | Command::Disable { .. }
     | Command::Fence { .. }
@@ -432,6 +437,11 @@ impl AnyCommand {
                 index: state.index().saturating_sub((back % 8).into()),
                 message: message.clone(),
             },
+            AnyCommand::Rename { old, new } => {
+                let names = [(old.text(), new.text())].into();
+                let tried = state.check_rename(&names).unwrap_or_default();
+                Command::Rename { expected: None, names, tried }
+            }
             AnyCommand::Patch(edits) => {
                 let mut wanted = state.cib().clone();
                 draft::apply(&mut wanted, edits);

@@ -4,7 +4,6 @@ mod commands;
 #[cfg(fuzzing)]
 pub mod fuzzing;
 pub mod local_cluster;
-mod manifest;
 mod mistyped;
 mod overview;
 mod remoted;

@@ -12,7 +12,7 @@
 //!   └────────────────────────────────┘   every executor is connected to every controller
 //! ```
 //!
-//! The crate has four folders. Each uses only those before it: [`api`], [`analysis`], [`host`], [`server`].
+//! The crate has five folders. Each uses only those before it: [`api`], [`analysis`], [`manifest`], [`host`], [`server`].
 //!
 //! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
 //! items that `lockstep_node` re-exports.
@@ -39,6 +39,8 @@ pub mod analysis {
     pub mod rollout;
     pub(crate) mod timers;
 }
+
+pub mod manifest;
 
 /// The machine of a node: its files, keys, connections and agents.
 pub mod host {

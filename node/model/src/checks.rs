@@ -15,6 +15,7 @@ use crate::cluster::nodes::hidden_attributes;
 use crate::cluster::rollout::{Rollout, Stage};
 use crate::cluster::{base_name, view};
 use crate::edit;
+use crate::edit::rename::Names;
 use crate::orders::{AgentName, Operation};
 
 /// Fence agents that call a guest of another host off, but fail to fence it. With other agents, a wrong "off" is dangerous
@@ -32,6 +33,12 @@ pub const ASKING: &str = "lockstep-asking";
 
 /// The private attribute by which an operator cancels a migration from a node. Its value is the order of that migration.
 pub const CANCEL: &str = "lockstep-cancel";
+
+/// The private attribute by which a controller asks a node for a [`NameTrial`], as JSON.
+pub const TRIAL: &str = "lockstep-trial";
+
+/// The private attribute with the node's answer: the same trial, with the names under which a service was not found.
+pub const TRIED: &str = "lockstep-tried";
 
 /// The requests of executors. They are not part of the API.
 pub const WATCH_PATH: &str = "/v1/checks/watch";
@@ -57,6 +64,17 @@ pub struct Demand {
     /// The order of a migration that an operator has cancelled, until it ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trial: Option<NameTrial>,
+}
+
+/// Asks whether agents find their services under new names. Some name a container or a file after the resource. Under
+/// another name, they would miss the service, and start a second one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NameTrial {
+    /// Tells it from earlier ones.
+    pub id: u64,
+    pub names: Names,
 }
 
 /// What a rolling restart wants of an executor.

@@ -175,7 +175,8 @@ impl Cluster {
         self.keep_time(entry.at, &entry.command);
         let mut happened = Vec::new();
         let original = self.original_for(&entry.command);
-        let outcome = self.carry_out(entry.command, &mut happened);
+        let command = self.nodes.with_present_names(entry.command);
+        let outcome = self.carry_out(command, &mut happened);
         if let Some(original) = original.filter(|_| outcome.is_ok()) {
             self.record_change(original);
         }
@@ -234,6 +235,9 @@ impl Cluster {
             }
             Command::ReplaceConfig { expected, cib } => self.replace_config(expected, &cib, news),
             Command::PatchConfig { expected, patch } => self.patch_config(expected, &patch, news),
+            Command::Rename { expected, names, tried } => {
+                self.rename(expected, &names, &tried, news)
+            }
             Command::Rollout { version, step } => self.step_rollout(version, step, news),
             Command::Rotation { step } => self.step_rotation(step),
             Command::Preset => self.preset(),

@@ -20,8 +20,10 @@ pub mod operation;
 pub mod option;
 pub mod place;
 pub mod protection;
+pub mod rename;
 pub mod runtime;
 pub mod sum;
+pub mod twins;
 pub mod update;
 pub mod utilization;
 

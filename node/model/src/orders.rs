@@ -13,6 +13,7 @@ mod operation;
 mod order;
 mod outcome;
 mod remains;
+mod rename;
 pub mod tenure;
 
 pub use capacity::Capacity;

@@ -51,7 +51,7 @@ pub fn xml_in(file: &Path) -> std::io::Result<Vec<u8>> {
 
 /// Panics if a manifest breaks the claim about all of them.
 pub fn manifest(bytes: &[u8]) {
-    super::manifest::claim::holds_for(bytes);
+    lockstep_daemon::manifest::claim::holds_for(bytes);
 }
 
 /// What a report has of a CIB, and of a log.

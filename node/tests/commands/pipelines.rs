@@ -56,6 +56,8 @@ fn an_old_file_is_refused_by_its_version_or_by_a_protection() {
     ] {
         cluster.ends(&format!("lockstep {line}"), 78, "protected: mail");
     }
+    let delete = "cibadmin --delete --xml-text '<primitive id=\"mail\"/>' 2>&1; true";
+    cluster.prints(delete, "protected: mail");
     cluster.omits("lockstep config verify", "lockstep-protected");
     cluster.ok("lockstep resource update mail --option lockstep-protected=false --wait");
     let preview = cluster.ok("lockstep config apply new.toml --prune --dry-run");
@@ -81,7 +83,43 @@ fn a_second_owner_is_refused_through_each_door() {
     ] {
         cluster.ends(&format!("lockstep {line}"), 78, "would own the same thing as mail");
     }
-    cluster.ok("lockstep config apply new.toml --prune --wait");
+    let set = "crm_resource --resource news --set-parameter state --parameter-value $PWD/mail.runs";
+    cluster.prints(&format!("{set} 2>&1; true"), "would own the same thing as mail");
+    cluster.prints("lockstep config apply new.toml --prune --wait", "post: starts on");
+}
+
+#[test]
+fn a_service_is_renamed_by_command_and_by_file_and_goes_on() {
+    let cluster = exported();
+    cluster.ok("lockstep resource create mail ocf:lockstep:Dummy state=$PWD/mail.runs --wait");
+    cluster.ok("lockstep constraint colocation mail db --wait && echo first > mail.runs");
+    cluster.prints("lockstep resource rename mail post --dry-run", "renamed mail to post");
+    cluster.prints("lockstep resource list", "mail");
+    cluster.ok("lockstep resource rename mail post --wait");
+    cluster.prints("lockstep constraint list", "post with db");
+
+    cluster.ok("lockstep config export --format toml > base.toml");
+    let edit =
+        r#"s/"post"/"letters"/; s/^.resources.post.$/[resources.letters]\nrenamed-from = "post"/"#;
+    cluster.ok(&format!("sed '{edit}' base.toml > new.toml"));
+    let apply = "lockstep config apply new.toml --prune";
+    cluster.ends(&format!("{apply} --check"), 2, "renamed post to letters");
+    cluster.prints(&format!("{apply} --wait"), "renamed post to letters");
+    cluster.prints(apply, "nothing to change");
+    cluster.prints("cat mail.runs", "first");
+
+    // It is still watched.
+    cluster.ok("lockstep resource disable letters --wait && test ! -e mail.runs");
+}
+
+#[test]
+fn a_service_whose_agent_depends_on_the_name_is_only_renamed_while_it_is_stopped() {
+    let cluster = exported();
+    cluster.ok("lockstep resource create mail ocf:lockstep:Dummy --wait");
+    let rename = "lockstep resource rename mail post --wait";
+    cluster.prints(&format!("{rename} 2>&1; true"), "would start a second one");
+    cluster.ok(&format!("lockstep resource disable mail --wait && {rename}"));
+    cluster.ok("lockstep resource enable post --wait");
 }
 
 #[test]
@@ -120,7 +158,7 @@ fn a_manifest_is_verified_and_simulated_without_a_cluster() {
     cluster.extend("[resources.site]\nagent = 'systemd:site'\nop.monitor.interval = '5s'");
     let alone = |line: &str| format!("LOCKSTEP_API=127.0.0.1:1 lockstep {line}");
     cluster.prints(&alone("config verify new.toml"), "new.toml: valid");
-    cluster.prints(&alone("config verify - < new.toml"), "op.stop.timeout = \"100s\"");
+    cluster.prints(&alone("config verify - < new.toml"), ": valid");
     cluster.prints(&alone("simulate -x base.toml -S -O state.xml"), "Start");
     cluster.ends(&alone("simulate -x new.toml -X"), 64, "would overwrite the manifest");
     cluster.ends("CIB_file=state.xml lockstep config apply new.toml --check", 2, "site: starts on");

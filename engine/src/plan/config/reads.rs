@@ -167,6 +167,7 @@ fn of_later_passes(resource: &Resource, is_outermost: bool) -> impl Iterator<Ite
         ("lockstep-health-timeout", is_checked),
         ("lockstep-health-warm-up", is_checked),
         ("lockstep-kill", resource.agent().is_some()),
+        ("lockstep-protected", true),
         ("lockstep-watch", resource.agent().is_some()),
         ("provides", true),
     ];

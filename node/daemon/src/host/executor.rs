@@ -47,6 +47,7 @@ mod keeper;
 mod leftovers;
 pub mod log_file;
 mod logins;
+mod name_trials;
 mod pid_files;
 mod relay;
 mod rollout;

@@ -54,6 +54,7 @@ impl Rights {
             | Command::Preset
             | Command::ReleaseAttribute { .. }
             | Command::RemoveNode { .. }
+            | Command::Rename { .. }
             | Command::Report { .. }
             | Command::Rollout { .. }
             | Command::Rotation { .. }

@@ -217,7 +217,9 @@ impl Cluster {
         let cib = &self.cib;
         let scope = match command {
             _ if !self.cib.has(Feature::RecordsChanges) => return None,
-            Command::ReplaceConfig { .. } | Command::PatchConfig { .. } => Scope::All,
+            Command::ReplaceConfig { .. }
+            | Command::PatchConfig { .. }
+            | Command::Rename { .. } => Scope::All,
             Command::Disable { resource } => Scope::Around(edit::resource(cib, resource)),
             Command::SetAttribute { node, name, lifetime: Lifetime::Permanent, .. }
                 if !is_promotion_score(name) =>

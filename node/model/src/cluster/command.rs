@@ -3,11 +3,14 @@
 //! Every change is one [`Entry`] of the Raft log: a [`Command`] with the time of its proposal. The
 //! state machine uses no other clock.
 
+use std::collections::BTreeMap;
+
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
 use super::levels::feature::Feature;
 use super::life::Spared;
+use crate::edit::rename::Names;
 use crate::orders::tenure::{Progress, Services, SignOff, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};
 
@@ -232,6 +235,14 @@ pub enum Command {
     Rotation { step: RotationStep },
     /// Give the change with this log index a message, for the history.
     Annotate { index: u64, message: String },
+    /// Give resources other names, without any action of their agents.
+    Rename {
+        /// The version for which the names are meant; `None` for any.
+        expected: Option<Epoch>,
+        names: Names,
+        /// The processes of the executors whose agents have found the services under the new names, by node.
+        tried: BTreeMap<String, u64>,
+    },
 }
 
 /// A step of a [rotation](super::rotation).
@@ -385,6 +396,7 @@ impl Command {
             Self::Overtake { .. } => Feature::Overtakes.since(),
             Self::Rotation { .. } => Feature::RotatesAuthority.since(),
             Self::Annotate { .. } => Feature::KeepsMessages.since(),
+            Self::Rename { .. } => Feature::Renames.since(),
             Self::Preset => Feature::HasPresets.since(),
             Self::Fence { .. } => Feature::FencesInAnyState.since(),
         }

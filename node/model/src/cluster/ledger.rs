@@ -302,6 +302,18 @@ impl Ledger {
         })
     }
 
+    /// The nodes on which a service has claims.
+    pub(crate) fn nodes_of(&self, service: &str) -> impl Iterator<Item = &str> {
+        self.instances(service).map(|it| it.node)
+    }
+
+    /// Moves the claims of a service to a name that has none.
+    pub(crate) fn rename(&mut self, old: &str, new: &str) {
+        if let Some(claims) = self.0.remove(old) {
+            self.0.insert(new.to_owned(), claims);
+        }
+    }
+
     fn claims_of(&self, service: &str) -> impl Iterator<Item = Rival<'_>> {
         self.0.get_key_value(service).into_iter().flat_map(rivals_in)
     }

@@ -9,6 +9,7 @@ pub(super) mod locks;
 pub(super) mod old_log;
 pub mod remote;
 pub mod removal;
+pub(super) mod renames;
 pub(super) mod unanswered;
 pub mod unsteady;
 
@@ -21,6 +22,7 @@ use lockstep_engine::value::boolean;
 use self::journals::LatestServices;
 use self::old_log::LogAge;
 use self::removal::Removal;
+use self::renames::Renames;
 use super::cib::Cib;
 use super::event::What;
 use super::levels::feature::Feature;
@@ -60,6 +62,7 @@ pub(crate) struct Nodes {
     pub(super) log_age: LogAge,
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,
+    pub(super) renames: Renames,
     /// Remote nodes and guests. They follow from the CIB, so snapshots lack them.
     pub(super) remote: BTreeMap<String, Reached>,
     /// The resource in which each guest runs. It follows from the CIB, too.

@@ -53,4 +53,10 @@ pub enum Refusal {
          cluster stop it there, fence that node, or confirm that it is down. See `lockstep status`"
     )]
     MayBeRenamed { node: String, old: String, new: String },
+    /// A resource cannot get that name.
+    #[error("cannot rename {resource}: {why}")]
+    NotRenamed { resource: String, why: String },
+    /// The same, until the cluster has finished some work.
+    #[error("cannot rename {resource} now: {why}. Try again after `lockstep resource wait`")]
+    NotRenamedYet { resource: String, why: String },
 }

@@ -41,6 +41,7 @@ use super::migrations::senders::Senders;
 use super::nodes::journals::LatestServices;
 use super::nodes::old_log::LogAge;
 use super::nodes::removal::Removal;
+use super::nodes::renames::Renames;
 use super::nodes::{NodeRecord, Nodes};
 use super::plans::Plans;
 use super::plans::agreement::Agreement;
@@ -102,7 +103,7 @@ struct Additions {
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
 
-type OfLevel7 = (Ledger, LogAge, Messages);
+type OfLevel7 = (Ledger, LogAge, Messages, Renames);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -299,6 +300,7 @@ impl Cluster {
             latest_services,
             log_age,
             removals,
+            renames,
             remote: _,
             machines: _,
         } = nodes;
@@ -351,7 +353,7 @@ impl Cluster {
             latest_services.clone(),
             ticket_holders.clone(),
         );
-        let of_level_7 = (ledger.clone(), log_age.clone(), messages.clone());
+        let of_level_7 = (ledger.clone(), log_age.clone(), messages.clone(), renames.clone());
         let parts = (snapshot, earlier.clone(), additions, of_level_6, of_level_7);
         Frozen { layout: versions.layout(), parts }
     }
@@ -362,7 +364,7 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages)) =
+        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages, renames)) =
             decode(bytes)?;
         let (
             lives,
@@ -406,6 +408,7 @@ impl Cluster {
                 latest_services,
                 log_age,
                 removals,
+                renames,
                 ..Nodes::default()
             },
             migrations: Migrations { arrivals, senders, inquiries },

@@ -12,6 +12,7 @@ mod history;
 mod node;
 mod presence;
 pub mod recurring;
+mod renaming;
 pub mod ticket;
 mod times;
 mod transition_key;
@@ -44,6 +45,7 @@ pub use node::{
     node_is_gone, node_joined, node_left, renumber_states,
 };
 pub(super) use presence::{ABSENT, FailedStop, Presence, erase_entries, may_run};
+pub use renaming::rename;
 pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;
 

@@ -18,6 +18,7 @@ mod fencing;
 mod inquiries;
 mod interrupted;
 mod lives;
+mod lookalikes;
 mod migrations;
 mod monitors;
 mod old_log;

@@ -121,9 +121,15 @@ impl Dispatch<'_> {
         })
     }
 
-    /// Waits for a node that is to leave, or is the target of a migration.
+    /// Waits for a node that has to rename a service, is to leave, or is the target of a migration.
     fn wait_for_nodes(&self, action: &GraphAction, leading: &Leading) -> Option<Wait> {
         let cluster = self.cluster;
+        let executor = assignment::executor_of(action);
+        if let Some(node) = executor.filter(|it| cluster.nodes.has_open_rename(it))
+            && action.kind == GraphActionKind::Resource
+        {
+            return Some(Wait::Rename { node: node.to_owned() });
+        }
         if let Some(node) =
             cluster.unclear_leaver(action).or_else(|| cluster.leaver_with_connection(action))
         {

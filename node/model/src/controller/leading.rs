@@ -9,6 +9,7 @@ mod lost_entries;
 mod migrations;
 pub(super) mod planning;
 mod promotions;
+mod renames;
 
 use std::collections::BTreeMap;
 
@@ -81,6 +82,8 @@ struct Following {
     is_dismissed: bool,
     /// Since when it has been waiting to join, because another node is being promoted.
     awaits_promotion_ms: Option<u64>,
+    /// The latest order to rename a service, and when it was sent.
+    rename: Option<(OrderKey, u64)>,
     /// Whether its arrival or loss has been proposed but not applied.
     proposed_change: bool,
 }
@@ -564,6 +567,7 @@ impl Controller {
         self.watch_delays(now, out);
         self.watch_leaving(now, out);
         self.watch_migrations(out);
+        self.order_renames(now, out);
         self.dispatch_all(now, out);
         self.plan_if_due(now, out);
     }

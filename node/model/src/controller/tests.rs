@@ -15,6 +15,7 @@ mod old_logs;
 mod orders;
 mod overtaking;
 mod proposals;
+mod renames;
 mod resets;
 mod start_and_plan;
 

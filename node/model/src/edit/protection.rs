@@ -2,15 +2,27 @@
 //!
 //! The protection is part of the configuration in force, so it also holds against an old file that lacks the resource.
 
+use lockstep_base::text::some_of;
 use lockstep_engine::parse::Document;
 
 use super::{defaults, is_true, meta, primitives, section, with_parents};
 
 /// The option of a resource, of its group or clone, or of all resources.
-pub const PROTECTED: &str = "lockstep-protected";
+const PROTECTED: &str = "lockstep-protected";
+
+/// Why the change from one configuration to the other is refused, if it deletes what the first one protects.
+pub fn objection(before: &Document, after: &Document) -> Option<String> {
+    let protected = violations(before, after);
+    let first = protected.first()?;
+    Some(format!(
+        "this would delete what is protected: {}\nNothing was changed. To allow it, first end the protection in \
+         the file, or with `lockstep resource update {first} --option {PROTECTED}=false`.",
+        some_of(&protected)
+    ))
+}
 
 /// The primitives that `before` protects, and that `after` lacks.
-pub fn violations(before: &Document, after: &Document) -> Vec<String> {
+fn violations(before: &Document, after: &Document) -> Vec<String> {
     let staying = section(after, "resources").map(|all| primitives(after, all)).unwrap_or_default();
     let default = defaults::get(before, PROTECTED);
     let all = section(before, "resources").into_iter().flat_map(|e| before.descendants(e));

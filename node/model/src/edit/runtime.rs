@@ -12,7 +12,7 @@ use super::{is_promotable, is_true, resource, section};
 
 /// How the names of attributes and options begin or end in which well-known agents track their replication.
 const AGENTS_PREFIXES: [&str; 2] = ["hana_", "lpa_"];
-const AGENTS_SUFFIXES: [&str; 4] =
+pub(super) const AGENTS_SUFFIXES: [&str; 4] =
     ["-data-status", "_REPL_INFO", "-safe-to-bootstrap", "-last-committed"];
 
 /// The attributes by which an operator takes a node out of service.

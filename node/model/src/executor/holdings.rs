@@ -142,6 +142,9 @@ impl Holdings {
             return;
         };
         let resource = order.work.resource();
+        if let Some(new) = order.new_name() {
+            return self.rename(resource, new);
+        }
         let known = self.held.get_mut(resource).or(self.absent.get_mut(resource));
         if let Some(arrived) = known.filter(|known| known.order.key == order.key) {
             arrived.report.sequence = report.sequence;
@@ -174,6 +177,23 @@ impl Holdings {
             return;
         }
         self.held.insert(resource.to_owned(), this());
+    }
+
+    /// Holds a service under another name. A repeated order finds nothing under the old one, and changes nothing.
+    fn rename(&mut self, old: &str, new: &str) {
+        self.absent.remove(old);
+        let Some(mut holding) = self.held.remove(old) else { return };
+        if let Work::Operate(operation) = &mut holding.order.work {
+            new.clone_into(&mut operation.resource);
+        }
+        self.absent.remove(new);
+        self.held.insert(new.to_owned(), holding);
+        for names in [&mut self.unseen, &mut self.before_boot] {
+            names.remove(new);
+            if names.remove(old) {
+                names.insert(new.to_owned());
+            }
+        }
     }
 
     /// Takes in a report of an earlier executor that belongs to no order: it may have asked about a

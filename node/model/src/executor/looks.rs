@@ -9,7 +9,8 @@ use super::holdings;
 use super::{Effects, Executor, Job, JobKind, LOOK_AFTER_MS};
 use crate::orders::tenure::Services;
 use crate::orders::{
-    Inventory, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status, Stock, Work,
+    Inventory, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode, Status,
+    Stock, Work,
 };
 
 impl Executor {
@@ -55,6 +56,14 @@ impl Executor {
     pub(super) fn has_news_for(&self, order: &Job) -> bool {
         self.found_ms.is_some_and(|found_ms| found_ms >= order.queued_at_ms)
             || self.outbox.values().any(|report| Remains::of(report).is_some())
+    }
+
+    /// The probe that shows whether an agent finds its service under another name. `None` if the service does not run here.
+    pub fn probe_as(&self, old: &str, new: &str) -> Option<Operation> {
+        let mut probe = self.holdings.question(old).filter(|_| self.holdings.runs(old))?;
+        // An agent may ask the cluster about itself. Then the tools need both names.
+        probe.parameters.push(("CRM_meta_lockstep_present_name".to_owned(), old.to_owned()));
+        Some(Operation { resource: new.to_owned(), ..probe })
     }
 
     /// All jobs that run or wait.

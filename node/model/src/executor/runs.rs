@@ -125,6 +125,7 @@ impl Executor {
             JobKind::Order(order) => order,
         };
         match &order.work {
+            Work::Operate(_) if order.new_name().is_some() => Turn::Finish(done()),
             Work::Operate(operation) => {
                 let mut operation = operation.clone();
                 match self.holdings.assign(&mut operation) {
@@ -230,6 +231,10 @@ impl Executor {
         let what = (order.work.subject(), order.work.task().to_owned(), interval_ms);
         let report = self.report(order.key, false, what, outcome, out);
         self.holdings.note(order, &report);
+        if let Some(new) = order.new_name() {
+            let role = self.roles.remove(order.work.resource());
+            self.roles.extend(role.map(|role| (new.to_owned(), role)));
+        }
         self.settle_arrival(order, report.outcome.code);
         self.ledger.insert(order.key, KnownOrder::Done(report));
     }

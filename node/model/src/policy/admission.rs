@@ -16,7 +16,6 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
-use crate::edit::protection::PROTECTED;
 use crate::support::{self, Missing};
 
 /// The error about a missing fence device.
@@ -216,11 +215,6 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     // Without a status, every node looks lost. What the other passes find follows from that.
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
     let mut without_effect = verify::without_effect(configured, &cluster);
-    // The commands read this option, and the engine does not know it.
-    without_effect.retain(|found| {
-        let name = found.element.and_then(|e| configured.attr(e, "name"));
-        found.severity != Severity::Notice || name != Some(PROTECTED)
-    });
     without_effect.extend(fence_devices::warnings(
         configured,
         &cluster,

@@ -18,7 +18,6 @@ use lockstep_engine::parse::{Document, ElementId};
 
 pub use self::types::{UNITS, ValueType};
 use crate::edit::nvpairs;
-use crate::edit::protection::PROTECTED;
 
 /// A value that does not have the type of its setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +89,6 @@ fn type_of(
         || around(cib, e).any(|e| cib.name(e) == "op" && cib.attr(e, "name") == Some("monitor"));
     match (cib.name(cib.parent(e)?), name) {
         ("utilization", _) => Some(ValueType::AMOUNT),
-        ("meta_attributes", PROTECTED) => Some(ValueType::Boolean),
         (_, "timeout") if spec.is_some() && is_of_monitor() => Some(ValueType::MONITOR_TIMEOUT),
         _ => spec.map(ValueType::of),
     }

@@ -20,7 +20,6 @@ use lockstep_daemon::api::client::Client;
 use lockstep_engine::parse::Document;
 use lockstep_model::edit::section;
 
-use crate::cli::manifest;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -29,6 +28,7 @@ use crate::cli::shared::operate::Wait;
 use crate::cli::shared::review::Changing;
 use crate::cli::shared::wait::Waiting;
 use crate::cli::shared::{cib_file, manifest_file, output};
+use lockstep_daemon::manifest;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \

@@ -10,6 +10,7 @@ mod disks;
 mod group;
 mod log;
 mod place;
+mod rename;
 pub(crate) mod restart;
 mod role;
 pub(crate) mod show;
@@ -71,6 +72,11 @@ enum Command {
   lockstep resource update db --op start.timeout=5min --op monitor.interval=30s
   lockstep resource update db --option migration-threshold=3 --option priority=")]
     Update(update::Args),
+    /// Rename a resource without interrupting it
+    ///
+    /// Its constraints, failures and promotion scores follow, and so does a clone that is called ID-clone.
+    #[command(after_help = "Example: lockstep resource rename db pg")]
+    Rename(rename::Args),
     /// Show or set the options of resources that do not set their own
     #[command(after_help = "Example: lockstep resource defaults resource-stickiness=100")]
     Defaults(defaults::Args),
@@ -146,6 +152,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
         Command::Create(arguments) => create::run(&arguments),
         Command::AddGuest(arguments) => add_guest::run(&arguments),
         Command::Update(arguments) => update::run(&arguments),
+        Command::Rename(arguments) => rename::run(&arguments),
         Command::Defaults(arguments) => defaults::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
         Command::Delete(arguments) => delete::run(&arguments),

@@ -71,7 +71,9 @@ impl From<Refusal> for Failure {
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_) => {
                 Exit::NoSuch
             }
-            Refusal::MayRunServices { .. } | Refusal::MayBeRenamed { .. } => Exit::NotSafe,
+            Refusal::MayRunServices { .. }
+            | Refusal::MayBeRenamed { .. }
+            | Refusal::NotRenamed { .. } => Exit::NotSafe,
             _ => Exit::BadData,
         };
         Self::new(exit, refusal)

@@ -10,6 +10,7 @@ use lockstep_engine::parse::{Document, ElementId, Limits, Position};
 use lockstep_engine::spelling::misspelt;
 use lockstep_model::edit::create::{CannotCreate, ParameterCheck};
 use lockstep_model::edit::nvpairs::Pairs;
+use lockstep_model::edit::twins::{Twin, new_twins, unique_parameters};
 use lockstep_model::edit::{self, update};
 use lockstep_model::orders::{AgentName, WATCHDOG_AGENT};
 use lockstep_model::policy::{self, Admitted, NotAdmitted, Note};
@@ -20,7 +21,6 @@ use super::failure::{Failure, Outcome};
 use super::live::{Live, without_status};
 use super::notes::not_admitted;
 use super::revise;
-use super::twins::{Twin, new_twins, unique_parameters};
 
 /// A configuration that was made from a file.
 pub(crate) struct Proposal<'p> {

@@ -23,6 +23,7 @@ use lockstep_daemon::api::types::{
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::{Date, Timestamp};
 use lockstep_model::cluster::status;
+use lockstep_model::edit::rename::Names;
 
 pub(crate) use self::connection::without_status;
 use self::connection::{Connection, Interrupted};
@@ -43,6 +44,8 @@ pub(crate) const POLL: Duration = Duration::from_millis(200);
 pub(crate) struct Live {
     backend: Backend,
     review: Review,
+    /// The names that resources are shown with, although they do not have them yet.
+    tried: Names,
 }
 
 /// Where the CIB is.
@@ -58,11 +61,12 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        Ok(Self { backend: Backend::Cluster(Connection::new(client)?), review: Review::Agreed })
+        let backend = Backend::Cluster(Connection::new(client)?);
+        Ok(Self { backend, review: Review::Agreed, tried: Names::new() })
     }
 
     pub(crate) fn on_file(file: CibFile) -> Self {
-        Self { backend: Backend::File(file), review: Review::Agreed }
+        Self { backend: Backend::File(file), review: Review::Agreed, tried: Names::new() }
     }
 
     /// The cluster, or the file that stands in for it.
@@ -117,9 +121,23 @@ impl Live {
 
     pub(crate) fn reviewing(mut self, review: Review) -> Self {
         if let Backend::Cluster(connection) = &mut self.backend {
-            connection.set_read_only(matches!(review, Review::DryRun { .. }));
+            let is_trial = matches!(review, Review::DryRun { .. }) || !self.tried.is_empty();
+            connection.set_read_only(is_trial);
         }
         Self { review, ..self }
+    }
+
+    /// For an agent that tries a new name: it sees the CIB as it would be, and changes nothing.
+    pub(crate) fn trying(self, tried: Names) -> Self {
+        let review = self.review;
+        Self { tried, ..self }.reviewing(review)
+    }
+
+    /// Parses a CIB that the controller sent.
+    fn parse(&self, text: &str) -> Result<Document, Failure> {
+        let mut cib = parse_cib(text)?;
+        status::rename(&mut cib, &self.tried)?;
+        Ok(cib)
     }
 
     /// Runs a task that a [caught](Connection::catch_signals) signal ends with an error.
@@ -214,7 +232,7 @@ impl Live {
 
     /// The controller's configuration and status.
     pub(crate) fn cib(&self) -> Result<Document, Failure> {
-        self.file().map_or_else(|| parse_cib(&self.send(Client::cib)?), CibFile::read)
+        self.file().map_or_else(|| self.parse(&self.send(Client::cib)?), CibFile::read)
     }
 
     /// `None` if this user may only see the status.
@@ -225,7 +243,7 @@ impl Live {
     /// The CIB with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
     /// the first release leave those out.
     pub(crate) fn cib_with_pending(&self) -> Result<Document, Failure> {
-        let ask = || parse_cib(&self.send(Client::cib_with_pending)?);
+        let ask = || self.parse(&self.send(Client::cib_with_pending)?);
         self.file().map_or_else(ask, CibFile::read)
     }
 

@@ -13,7 +13,7 @@ use super::cib_file::{self, Source};
 use super::failure::Failure;
 use super::gate::{Catalog, Proposal};
 use super::live::Live;
-use crate::cli::manifest::{Manifest, Merged, Mistake, Unnamed, merge};
+use lockstep_daemon::manifest::{Manifest, Merged, Mistake, Unnamed, merge};
 
 /// Whether a file is meant as a manifest. `text` is its content in UTF-8.
 pub(crate) fn is_manifest(path: &Path, text: &[u8]) -> bool {
@@ -43,10 +43,23 @@ pub(crate) fn on_empty_cluster(
         .fetch_secrets(|source| Ok(Some(format!("({source})"))))
         .map_err(|it| refused(name, Exit::BadData, &it))?;
     let empty = manifest.empty_cluster();
-    let mut merged =
-        merge(&empty, &manifest, Unnamed::Keep).map_err(|it| refused(name, Exit::Config, &it))?;
+    let merged = merge_with_advice(&empty, &manifest, Unnamed::Keep, agents);
+    Ok((empty, merged.map_err(|it| refused(name, Exit::Config, &it))?))
+}
+
+/// Merges a manifest into a CIB, with the operations and timeouts that the agents recommend.
+pub(crate) fn merge_with_advice(
+    cib: &Document,
+    manifest: &Manifest,
+    unnamed: Unnamed,
+    agents: &mut Catalog,
+) -> Result<Merged, Mistake> {
+    let manifest = manifest.with_timeouts(cib, unnamed, |agent| {
+        agents.metadata(agent).map(|it| it.actions.clone()).unwrap_or_default()
+    });
+    let mut merged = merge(cib, &manifest, unnamed)?;
     recommend_operations(&mut merged, agents);
-    Ok((empty, merged))
+    Ok(merged)
 }
 
 /// The CIB of a new cluster with a manifest, whose nodes have just joined. `None` unless the file is a manifest.
@@ -66,7 +79,7 @@ pub(crate) fn as_cib(path: &Path) -> Result<Option<Document>, Failure> {
 }
 
 /// Gives resources without `op` the operations of `resource create`.
-pub(crate) fn recommend_operations(merged: &mut Merged, agents: &mut Catalog) {
+fn recommend_operations(merged: &mut Merged, agents: &mut Catalog) {
     let (cib, none) = (&mut merged.cib, &BTreeMap::new());
     for &primitive in &merged.without_operations {
         let Some(agent) = &update::agent(cib, primitive) else { continue };

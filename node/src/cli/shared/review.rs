@@ -22,7 +22,7 @@ use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::sandbox;
-use lockstep_model::edit::protection::{self, PROTECTED};
+use lockstep_model::edit::protection;
 use lockstep_model::operation::{Retirement, Step, Steps};
 use lockstep_model::policy::{self, Engine};
 
@@ -273,14 +273,7 @@ fn with_conditions(
 
 /// Refuses the deletion of protected resources. `--force` does not lift that, because pipelines use it for other reasons.
 pub(crate) fn check_protection([before, after]: [&Document; 2]) -> Outcome {
-    let protected = protection::violations(before, after);
-    let Some(first) = protected.first() else { return Ok(()) };
-    let message = format!(
-        "this would delete what is protected: {}\nNothing was changed. To allow it, first end the protection in \
-         the file, or with `lockstep resource update {first} --option {PROTECTED}=false`.",
-        some_of(&protected)
-    );
-    Err(Failure::new(Exit::Config, message))
+    protection::objection(before, after).map_or(Ok(()), |why| Err(Failure::new(Exit::Config, why)))
 }
 
 /// Fails as a change would without a quorum.

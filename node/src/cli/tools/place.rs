@@ -42,6 +42,9 @@ pub(super) struct Place {
     attribute_target: Option<String>,
     #[arg(long, env = "OCF_RESOURCE_INSTANCE", hide = true)]
     pub(super) instance: Option<String>,
+    /// The name that this instance still has, while its agent tries a new one.
+    #[arg(long, env = "OCF_RESKEY_CRM_meta_lockstep_present_name", hide = true)]
+    present_name: Option<String>,
     #[command(flatten)]
     instead: Instead,
 }
@@ -122,7 +125,8 @@ impl Place {
     }
 
     fn live(&self) -> Result<Live, Failure> {
-        self.access.live(self.api)
+        let tried = self.present_name.clone().zip(self.instance.clone());
+        Ok(self.access.live(self.api)?.trying(tried.into_iter().collect()))
     }
 
     /// Refuses what ACLs cannot judge to users whom they may restrict.

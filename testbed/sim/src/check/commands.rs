@@ -10,6 +10,7 @@ use lockstep_model::cluster::command::{Cleanup, Command, Lifetime};
 use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
+use lockstep_model::edit;
 
 use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, World};
@@ -65,6 +66,7 @@ impl World {
                 FenceRequest { target, index: cluster.index(), incarnation: record.incarnation };
             self.checks.commands.fencings.push(request);
         }
+        self.summary.renames += u64::from(matches!(command, Command::Rename { .. }));
         if !is_in_effect(command, cluster) {
             self.violate(RULE, format!("{command:?} was accepted, and has no effect"));
         }
@@ -185,6 +187,9 @@ fn is_in_effect(command: &Command, cluster: &Cluster) -> bool {
             attributes::permanent(cib, node, name) == value.as_deref()
         }
         Command::ConfirmFenced { node } => !status::is_expected(cib, node),
+        Command::Rename { names, .. } => names.iter().all(|(old, new)| {
+            edit::resource(cib, old).is_none() && edit::resource(cib, new).is_some()
+        }),
         Command::RemoveNode { node } => cluster.is_removed(node),
         Command::Cleanup { what: Cleanup { node: Some(node), resource: None, .. } } => {
             !cluster.is_held(node)

@@ -133,6 +133,7 @@ impl World {
         if let Err(what) = self.compare(machine, index, effects) {
             self.violate("5 (all controllers agree)", what);
         }
+        self.follow_names(machine, index);
         self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
         self.check_node_states(machine, effects);

@@ -140,6 +140,7 @@ const DAEMON: Layers = &[
     ("analysis/rollout", "the next step of a rolling restart"),
     ("analysis/decisions", "comparison of two plans"),
     ("analysis/incident", "the plans around an event, as a file"),
+    ("manifest", "the configuration in a short form"),
     ("host/priority", "real-time priority and locked memory"),
     ("host/blocking", "calls that may hang"),
     ("host/block_device", "direct access to shared disks"),
@@ -164,7 +165,6 @@ const DAEMON: Layers = &[
 
 const NODE: Layers = &[
     ("cli/local_cluster", "a whole cluster on one host"),
-    ("cli/manifest", "the configuration in a short form"),
     ("cli/shared/failure", "the error of a command"),
     ("cli/shared/consent", "what an operator has agreed to"),
     ("cli/shared/date", "dates in arguments"),
@@ -186,7 +186,7 @@ const NODE: Layers = &[
     ("cli/shared/wait", "waiting for the cluster"),
     ("cli/shared/review", "previews of a change"),
     ("cli/shared/revise", "checked changes"),
-    ("cli/shared/twins", "resources that would own the same thing"),
+    ("cli/shared/rename", "new names for resources"),
     ("cli/shared/gate", "checks of a configuration from a file"),
     ("cli/shared/manifest_file", "manifests in files"),
     ("cli/shared/then", "what follows a change"),

@@ -133,6 +133,7 @@ pub const RESOURCE_OPTIONS: &[OptionSpec] = &[
         "false",
         "Whether its processes are killed if they hang, or outlive its stop",
     ),
+    option("lockstep-protected", Boolean, "false", "Whether its deletion is refused"),
     option("lockstep-watch", Boolean, "true", "Whether a symptom makes its monitor due at once"),
 ];
 

@@ -7,7 +7,8 @@ use crate::api::types::{
     ConfigVersion, ConfirmFencedRequest, DisableRequest, DrillConditions, Drills, Events,
     FailRequest, Failures, FenceAnswer, FenceRequest, ForgetFencingsRequest, LinksAnswer,
     LoginAnswer, MemberAnswer, MembersAnswer, PlannedGraph, QuorumAnswer, RemovalAnswer,
-    RestartProgress, RestartRequest, SavedPlanText, StateDigest, Status, TicketRequest,
+    RenameRequest, RestartProgress, RestartRequest, SavedPlanText, StateDigest, Status,
+    TicketRequest,
 };
 
 impl Client {
@@ -196,6 +197,12 @@ impl Client {
     /// Disables a resource.
     pub async fn disable(&self, request: &DisableRequest) -> Result<AppliedAnswer, ClientError> {
         self.post_json("/v1/disable", request).await
+    }
+
+    /// Renames resources. A read-only client may ask for a dry run.
+    pub async fn rename(&self, request: &RenameRequest) -> Result<ConfigAnswer, ClientError> {
+        let client = self.clone().read_only(self.is_read_only && !request.dry_run);
+        client.post_json("/v1/rename", request).await
     }
 
     /// Records a failure of a resource.

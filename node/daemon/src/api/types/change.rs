@@ -274,6 +274,22 @@ pub struct DisableRequest {
     pub resource: String,
 }
 
+/// `POST /v1/rename`: gives resources other names, without interrupting them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RenameRequest {
+    /// The new names, by the old ones. They take effect together.
+    pub names: std::collections::BTreeMap<String, String>,
+    /// Version of the configuration that is meant, for example `0.12`; by default any.
+    #[serde(default)]
+    pub expected: Option<String>,
+    /// A message for the history, of up to 1000 bytes; by default the names.
+    #[serde(default)]
+    pub message: Option<String>,
+    /// Only checks whether it is possible.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
 /// `POST /v1/fail`: treats a resource as failed on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FailRequest {

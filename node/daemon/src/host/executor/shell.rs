@@ -28,6 +28,7 @@ use super::journal::{Header, Journal, JournalError, PrivateFolder};
 use super::keeper::Keeper;
 use super::leftovers::Leftovers;
 use super::logins::Logins;
+use super::name_trials::NameTrials;
 use super::relay::Relay;
 use super::runner::{self, Runner};
 use super::scrub::Scrub;
@@ -228,6 +229,7 @@ async fn run_tenure(
     let folder = settings.folder.clone();
     let mut shell = Shell::new(settings, core, store, clock, relay.clone(), credentials, events);
     let (files, warnings) = (shell.files.clone(), shell.watcher.warnings());
+    let mut trials = NameTrials::new(shell.demands.subscribe(), relay.clone());
     let checker = Checker::new(shell.runner.clone(), relay, folder.clone(), files, warnings);
     let checks = checker.run(shell.watching.clone(), shell.demands.clone());
     let mut scrub = Scrub::new(folder);
@@ -247,6 +249,10 @@ async fn run_tenure(
             symptom = shell.watcher.next() => {
                 let now_ms = shell.clock.monotonic_ms();
                 Event::Input(shell.watcher.pass_on(symptom, &mut shell.core, now_ms))
+            }
+            Some(trial) = trials.next() => {
+                trials.begin(trial, &shell.core, shell.runner.agents.clone());
+                continue;
             }
             _ = looks.tick() => {
                 shell.send_capacity();

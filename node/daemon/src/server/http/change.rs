@@ -261,8 +261,12 @@ pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
             Refusal::UnknownNode(_) | Refusal::UnknownResource(_) | Refusal::UnknownTicket(_),
         ) => StatusCode::NOT_FOUND,
         SubmitError::Refused(
-            Refusal::IsOnline(_) | Refusal::MayRunServices { .. } | Refusal::MayBeRenamed { .. },
+            Refusal::IsOnline(_)
+            | Refusal::MayRunServices { .. }
+            | Refusal::MayBeRenamed { .. }
+            | Refusal::NotRenamed { .. },
         ) => StatusCode::PRECONDITION_FAILED,
+        SubmitError::Refused(Refusal::NotRenamedYet { .. }) => StatusCode::SERVICE_UNAVAILABLE,
         SubmitError::Refused(_) | SubmitError::TooEarly(_) => StatusCode::UNPROCESSABLE_ENTITY,
         SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
         SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_model::checks::{
-    ASKING, CANCEL, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, Verdict,
+    ASKING, CANCEL, Check, Checklist, Chore, Demand, REPORT, REQUEST, Report, TRIAL, Verdict,
 };
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
@@ -108,6 +108,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let requests: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REQUEST).collect();
     let reports: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REPORT).collect();
     let cancelled: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, CANCEL).collect();
+    let trials: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, TRIAL).collect();
     let is_open = |order: &&str| {
         cluster.transition().is_some_and(|plan| {
             let mut open = plan.ready().filter(|at| plan.progress(*at) == Progress::Waiting);
@@ -121,6 +122,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
         has_report: reports.contains_key(node.as_str()),
         chore: Chore::of(cluster.rollout(), node),
         cancelled: cancelled.get(node.as_str()).copied().filter(is_open).map(str::to_owned),
+        trial: trials.get(node.as_str()).and_then(|trial| serde_json::from_str(trial).ok()),
     };
     cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
 }

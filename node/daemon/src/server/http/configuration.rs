@@ -26,6 +26,7 @@ use super::author::Changed;
 use super::change::not_applied;
 use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone, Restriction};
+use super::ownership;
 use super::query::Parameters;
 use super::restricted;
 use super::server::{problem, stopping};
@@ -38,7 +39,7 @@ use crate::server::driver::{Asker, CoreHandle, SubmitError};
 pub(super) struct Expectation {
     /// Version of the configuration to replace, for example `0.12`; by default any.
     expected: Option<String>,
-    /// Accepts the configuration even if ignored options can do damage.
+    /// Accepts the configuration even if ignored options can do damage, or two resources would own the same thing.
     #[serde(default)]
     force: bool,
     /// A message for the history, of up to 1000 bytes.
@@ -103,6 +104,8 @@ async fn replaced(
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
     let cib = refuse_other_spelling(core, cib).await?;
+    // A refusal of twins would tell a user whether a guess at a hidden value is right.
+    let cib = ownership::check(core, cib, expectation.force || hides).await?;
     // The answer would tell a user whether a guess at a hidden value is right.
     if !hides && let Some((epoch, index)) = in_force(core, expected, &cib).await {
         return Ok((ConfigAnswer { epoch: epoch.to_string(), index, notes }, None));
@@ -118,7 +121,7 @@ async fn replaced(
     Ok((ConfigAnswer { epoch, index, notes }, Some(Changed(index))))
 }
 
-fn check_message(message: Option<&str>, level: u16) -> Result<(), ApiError> {
+pub(super) fn check_message(message: Option<&str>, level: u16) -> Result<(), ApiError> {
     let text = match message {
         Some(message) if message.len() > MAX_MESSAGE => {
             format!("the message is longer than {MAX_MESSAGE} bytes")
@@ -284,7 +287,7 @@ fn not_admitted(refused: &NotAdmitted) -> Response {
     problem(code, refused.to_string(), refused.hint.as_deref())
 }
 
-fn parse_epoch(text: &str) -> Result<Epoch, ApiError> {
+pub(super) fn parse_epoch(text: &str) -> Result<Epoch, ApiError> {
     let parse = |(admin, epoch): (&str, &str)| {
         Some(Epoch { admin: admin.parse().ok()?, epoch: epoch.parse().ok()? })
     };

@@ -199,6 +199,7 @@ pub(super) fn operators() -> OpenApiRouter<CoreHandle> {
         .routes(routes!(trial::preview))
         .routes(routes!(super::versions::versions))
         .routes(routes!(super::versions::reverted))
+        .routes(routes!(super::rename::rename))
         .routes(routes!(super::settings::settings))
         .routes(routes!(super::restart::request_restart, super::restart::restart_progress))
         .routes(routes!(super::restart::restart_preview))

@@ -140,6 +140,8 @@ pub enum Feature {
     DependsByNode,
     /// A change of the configuration can have a message.
     KeepsMessages,
+    /// A resource can get another name while it runs.
+    Renames,
 }
 
 impl Feature {
@@ -203,6 +205,7 @@ impl Feature {
             | Self::PresetsThreshold => 6,
             Self::SparesBystanders
             | Self::KeepsMessages
+            | Self::Renames
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests

@@ -28,6 +28,7 @@ impl Cluster {
         };
         let is_claimed = |name: &str| self.claims.ledger.get(name, node).is_some();
         let mut differences = services.clone();
+        self.nodes.translate(node, &mut differences);
         if reported < applied {
             let known = self.occupancy().known_services(node).into_iter();
             differences.extend(known.filter(|(name, _)| is_claimed(name)));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::{patch, places};
 
-use super::renaming::{LeftRunning, objection_to_new_names};
+use super::lookalikes::{LeftRunning, objection_to_new_names};
 use crate::cluster::Cluster;
 use crate::cluster::cib::Cib;
 use crate::cluster::cib::histories::started_by;
@@ -248,7 +248,7 @@ impl Cluster {
     }
 }
 
-fn expect_epoch(cib: &Cib, expected: Epoch) -> Result<(), Refusal> {
+pub(super) fn expect_epoch(cib: &Cib, expected: Epoch) -> Result<(), Refusal> {
     let present = status::epoch(cib);
     if expected == present { Ok(()) } else { Err(Refusal::OtherEpoch { expected, present }) }
 }

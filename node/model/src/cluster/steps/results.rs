@@ -55,6 +55,9 @@ impl Cluster {
     }
 
     fn apply_report(&mut self, node: &str, report: Report, news: &mut Vec<What>) {
+        if report.is_of_rename() {
+            return self.nodes.confirm_rename(node, report.key);
+        }
         let is_contested =
             self.claims.follow_report(&self.cib, &self.plans, &self.nodes, node, &report);
         let reason = is_contested.then(|| format!("{} was found on {node}", report.resource));

@@ -43,6 +43,8 @@ pub enum Wait {
     FormerRelative { resource: String },
     /// The target of a fencing leads, and hands over to the controller of this node.
     Successor { node: String },
+    /// The executor of this node still knows a service by its old name.
+    Rename { node: String },
 }
 
 impl std::fmt::Display for Wait {
@@ -64,6 +66,7 @@ impl std::fmt::Display for Wait {
             Self::Repeated => write!(f, "it was tried several times, so a pause comes first"),
             Self::Arrival { node } => write!(f, "{node} is about to join"),
             Self::Vote { node } => write!(f, "the controller of {node} gives up its vote first"),
+            Self::Rename { node } => write!(f, "{node} has yet to record a new name"),
             Self::Target { node } => write!(f, "{node} has yet to record the migration"),
             Self::Quorum { node, .. } => write!(f, "the cluster has no quorum without {node}"),
             Self::Migration { node, .. } => write!(f, "{node} may still complete a migration"),

@@ -97,7 +97,7 @@ fn values_that_the_catalog_leaves_open_have_types_too() {
         ("meta_attributes", "clone-max", "INFINITY", "is not a whole number from 0"),
         ("meta_attributes", "target-role", "stoped", "did you mean 'Stopped'?"),
         ("meta_attributes", "provides", "unfencng", "did you mean 'unfencing'?"),
-        ("meta_attributes", PROTECTED, "ture", "did you mean 'true'?"),
+        ("meta_attributes", "lockstep-protected", "ture", "did you mean 'true'?"),
         ("instance_attributes", "pcmk_delay_base", "n1:0;n2:1.5s", "is not a duration"),
     ] {
         let text = pair("primitive", set, name, value);

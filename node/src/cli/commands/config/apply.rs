@@ -10,27 +10,31 @@ use lockstep_daemon::api::types::MAX_MESSAGE;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema::{self, Version};
 use lockstep_model::cluster::command::Epoch;
-use lockstep_model::cluster::is_in_force;
+use lockstep_model::cluster::{is_in_force, status};
+use lockstep_model::edit::rename::Names;
 use lockstep_model::operation::Retirement;
 use lockstep_model::policy::Admitted;
 
 use super::report::{NOTHING_TO_CHANGE, Report, confirm_deletions};
 use super::{ReplaceArgs, checks, expected, retire, unreadable};
-use crate::cli::manifest::{Manifest, Merged, Source, Unnamed, merge};
 use crate::cli::shared::consent::Review;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Changed, Live, epoch};
-use crate::cli::shared::manifest_file::{recommend_operations, refused};
-use crate::cli::shared::{cib_file, notes, output, review, revise};
+use crate::cli::shared::manifest_file::{merge_with_advice, refused};
+use crate::cli::shared::{cib_file, notes, output, rename, review, revise};
+use lockstep_daemon::manifest::{Manifest, Merged, Source, Unnamed};
 
 /// The exit code of `--check` if the cluster differs from the file. No error has it.
 const DRIFT: Exit = Exit::Critical;
 
+/// Number of attempts to rename resources while agents change their scores.
+const RENAME_ATTEMPTS: usize = 5;
+
 /// Apply a manifest: a short description of the cluster in TOML or JSON
 ///
-/// The changes and their preview are shown, and applied as one version. Running resources that it deletes are
-/// stopped first. What operators have disabled, moved or put into standby or maintenance stays so.
+/// The changes and their preview are shown, and applied as one version. Renames come first, and running resources that
+/// it deletes are stopped first. What operators have disabled, moved or put into standby or maintenance stays so.
 /// `config export --format toml` writes such a file.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
@@ -78,20 +82,30 @@ pub(super) fn run(arguments: &Args) -> Outcome {
     let live = live.with_message(message.clone());
     let agents = if arguments.unchecked { Catalog::unchecked() } else { Catalog::strict() };
     let expected = arguments.expected.as_deref().map(expected::parse).transpose()?;
-    let mut application =
-        Application { arguments, live: &live, name: &name, manifest, agents, expected };
+    let mut application = Application {
+        arguments,
+        live: &live,
+        name: &name,
+        manifest,
+        agents,
+        expected,
+        reviewed: None,
+    };
     if *check {
         return application.check();
     }
-    let Changed { result: (report, retirement), mut index, .. } =
-        live.change(|cib| application.edit(cib))?;
-    if let Some(retirement) = retirement {
-        index = retire::carry_out(&live, &retirement, then.wait(*json || !then.waiting.wait))?;
-    }
+    let renamed = application.rename()?;
+    let (report, index) = application.change().map_err(|failure| match renamed {
+        Some(_) => Failure::new(
+            failure.exit,
+            format!("only the renames are in force: {}", failure.message),
+        ),
+        None => failure,
+    })?;
     if index.is_some_and(|index| message.is_some() && lacks_message(&live, index)) {
         output::remark("warning: the change is in force, but the history has not got its message");
     }
-    report.finish(&live, index, then, *json)
+    application.reviewed.unwrap_or(report).finish(&live, index.or(renamed), then, *json)
 }
 
 fn message(text: &str) -> Result<String, String> {
@@ -111,6 +125,10 @@ fn lacks_message(live: &Live, index: u64) -> bool {
 
 /// The change that a manifest leads to, after its checks.
 struct Prepared {
+    /// The renames, which come first.
+    names: Names,
+    /// The cluster's CIB after them.
+    renamed: Document,
     new: Document,
     /// The CIB that the cluster would make of it.
     after: Document,
@@ -124,6 +142,8 @@ struct Application<'a> {
     manifest: Manifest,
     agents: Catalog,
     expected: Option<Epoch>,
+    /// The whole change, once its renames are in force.
+    reviewed: Option<Report>,
 }
 
 impl Application<'_> {
@@ -146,50 +166,115 @@ impl Application<'_> {
         if agrees { Ok(()) } else { Err(Failure::new(DRIFT, "")) }
     }
 
+    /// Reviews the whole change, and carries out its renames, if it has any. Returns their index.
+    fn rename(&mut self) -> Result<Option<u64>, Failure> {
+        let live = self.live;
+        if live.is_file() || self.manifest.renames(&live.cib()?).is_empty() {
+            return Ok(None);
+        }
+        live.catch_up()?;
+        let mut cib = live.cib()?;
+        let (report, prepared) = self.prepare(&cib)?;
+        let Some(prepared) = prepared.filter(|it| !it.names.is_empty()) else { return Ok(None) };
+        if live.is_dry_run() {
+            rename::request(live, &prepared.names, None, None)?;
+        }
+        self.review(&report, &prepared)?;
+        let (reviewed, mut attempts) = (status::epoch(&cib), 1..RENAME_ATTEMPTS);
+        let answer = loop {
+            match rename::request(
+                live,
+                &prepared.names,
+                Some(epoch(&cib)),
+                self.arguments.message.clone(),
+            ) {
+                // A new promotion score makes a version, too.
+                Err(Failure { exit: Exit::Exists, .. }) if attempts.next().is_some() => {
+                    cib = live.cib()?;
+                    expected::check_unchanged(live, &cib, Some(reviewed))?;
+                }
+                answer => break answer?,
+            }
+        };
+        (self.expected, self.reviewed) = (Epoch::parse(&answer.epoch), Some(report));
+        Ok(Some(answer.index))
+    }
+
+    /// Applies the rest of the manifest. Returns the index of the change, if there was one.
+    fn change(&mut self) -> Result<(Report, Option<u64>), Failure> {
+        let Self { live, arguments: Args { json, then, .. }, .. } = *self;
+        let Changed { result: (report, retirement), index, .. } =
+            live.change(|cib| self.edit(cib))?;
+        let Some(retirement) = retirement else { return Ok((report, index)) };
+        Ok((report, retire::carry_out(live, &retirement, then.wait(*json || !then.waiting.wait))?))
+    }
+
     /// Makes the change, unless resources have to stop first.
     fn edit(&mut self, cib: &mut Document) -> Result<(Report, Option<Retirement>), Failure> {
-        let Self { live, arguments: Args { json, then, .. }, .. } = *self;
         let (report, prepared) = self.prepare(cib)?;
-        let Some(Prepared { new, after, retirement }) = prepared else { return Ok((report, None)) };
+        let Some(prepared) = prepared else { return Ok((report, None)) };
+        // As a whole configuration, a rename would be a deletion.
+        if !prepared.names.is_empty() && !self.live.is_file() {
+            return Err(Failure::new(Exit::Exists, "another change came in between: try again"));
+        }
+        if self.reviewed.is_none() {
+            self.review(&report, &prepared)?;
+        }
+        if prepared.retirement.is_none() {
+            *cib = prepared.new;
+        }
+        Ok((report, prepared.retirement))
+    }
+
+    /// A dry run ends the command here.
+    fn review(&self, report: &Report, prepared: &Prepared) -> Outcome {
+        let Self { live, arguments: Args { json, then, .. }, .. } = *self;
+        let Prepared { renamed, new, after, retirement, .. } = prepared;
         if !json && !live.is_dry_run() {
             report.print()?;
         }
-        review::whole(live, [cib, &after], &report.changes, retirement.as_ref(), then.consent())?;
-        confirm_deletions(live, [cib, &new], then.force)?;
-        if retirement.is_none() {
-            *cib = new;
-        }
-        Ok((report, retirement))
+        review::whole(
+            live,
+            [renamed, after],
+            &report.changes,
+            retirement.as_ref(),
+            then.consent(),
+        )?;
+        confirm_deletions(live, [renamed, new], then.force)
     }
 
     /// How the cluster differs from the manifest, and the change unless there is nothing to change.
-    fn prepare(&mut self, present: &Document) -> Result<(Report, Option<Prepared>), Failure> {
+    fn prepare(&mut self, original: &Document) -> Result<(Report, Option<Prepared>), Failure> {
+        let (names, mut renamed) = (self.manifest.renames(original), original.clone());
+        status::rename(&mut renamed, &names)?;
+        let present = &renamed;
         let mut before = present.clone();
         // If the present CIB is not valid, the result may still be. That is checked below.
         let own_schema = schema::upgrade(&mut before).ok().and_then(|upgrade| upgrade.from);
         let unnamed = if self.arguments.prune { Unnamed::Prune } else { Unnamed::Keep };
-        let mut merged = merge(&before, &self.manifest, unnamed)
+        let merged = merge_with_advice(&before, &self.manifest, unnamed, &mut self.agents)
             .map_err(|mistake| refused(self.name, Exit::Config, &mistake))?;
-        remark(self.name, &merged);
-        recommend_operations(&mut merged, &mut self.agents);
+        if self.reviewed.is_none() {
+            remark(self.name, &merged);
+        }
         // A job that is repeated after its success finds a newer version, and has nothing to do.
-        if is_in_force(&before, &merged.cib) {
+        if names.is_empty() && is_in_force(&before, &merged.cib) {
             return Ok((Report { interventions: merged.interventions, ..Report::default() }, None));
         }
-        expected::check_unchanged(self.live, present, self.expected)?;
+        expected::check_unchanged(self.live, original, self.expected)?;
         review::check_protection([&before, &merged.cib])?;
         let admitted = self.admit(&before, &merged)?;
 
         let Merged { mut cib, secrets, interventions, .. } = merged;
         let after = review::configured(self.live, &before, &admitted.cib)?;
-        let changes = in_words([&before, &cib], &secrets);
+        let changes = [rename::in_words(&names), in_words([&before, &cib], &secrets)].concat();
         own_schema.into_iter().for_each(|own| name_oldest_schema(&mut cib, own));
         let retirement = retire::needed(self.live, [present, &cib])?;
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
         let preview = review::predict_whole(self.live, [present, &after], retirement.as_ref()).ok();
         Ok((
             Report { changes, preview, interventions },
-            Some(Prepared { new: cib, after, retirement }),
+            Some(Prepared { names, renamed, new: cib, after, retirement }),
         ))
     }
 
@@ -198,7 +283,7 @@ impl Application<'_> {
         let proposal =
             Proposal { name: self.name, cib: &merged.cib, origin: &|e| merged.origin(e) };
         let consent = self.arguments.then.consent();
-        let mut caused = checks::new_mistakes(Some(self.live), before, merged, &mut self.agents);
+        let mut caused = checks::new_mistakes(Some(self.live), before, merged);
         caused.extend(proposal.agent_notes(Some(before), &mut self.agents));
         // These errors name the likely word, so they come before those of the schema.
         proposal.check(&caused, consent)?;

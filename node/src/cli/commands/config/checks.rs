@@ -5,29 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::misspelt;
-use lockstep_engine::value::{DEFAULT_TIMEOUT_MS, timeout_ms};
-use lockstep_model::edit::{self, nvpairs, update};
+use lockstep_model::edit::{self, nvpairs};
 use lockstep_model::policy::Note;
 use lockstep_model::policy::values::{WrongValue, wrong_values};
 
 use crate::cli::commands::{option, resource};
-use crate::cli::manifest::{Merged, OPERATIONS};
-use crate::cli::shared::gate::Catalog;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup;
+use lockstep_daemon::manifest::{Merged, OPERATIONS};
 
 /// The notes about a manifest that the configuration `before` does not have. Without a cluster, the names of nodes and
 /// the values of secrets are not known.
-pub(super) fn new_mistakes(
-    live: Option<&Live>,
-    before: &Document,
-    merged: &Merged,
-    agents: &mut Catalog,
-) -> Vec<Note> {
+pub(super) fn new_mistakes(live: Option<&Live>, before: &Document, merged: &Merged) -> Vec<Note> {
     let secrets = &BTreeSet::from_iter(merged.secrets.iter().copied());
-    let mut mistakes = |cib: &Document| {
+    let mistakes = |cib: &Document| {
         let errors = errors(live, cib, secrets).into_iter().map(|it| (Severity::Error, it));
-        let warnings = warnings(cib, agents).into_iter().map(|it| (Severity::Warning, it));
+        let unmonitored = configured(cib).filter_map(|e| Some((e, unmonitored(cib, e)?)));
+        let warnings = unmonitored.map(|it| (Severity::Warning, it));
         Vec::from_iter(errors.chain(warnings))
     };
     let known = BTreeSet::from_iter(mistakes(before).into_iter().map(|(_, (_, text))| text));
@@ -69,18 +63,6 @@ fn errors(
         live.map(|_| (element, format!("{setting}: the value from outside is not {expected}")))
     });
     names.chain(values).collect()
-}
-
-fn warnings(cib: &Document, agents: &mut Catalog) -> Vec<(ElementId, String)> {
-    let mut defaults =
-        edit::section(cib, "op_defaults").into_iter().flat_map(|e| cib.descendants(e));
-    let has_default = defaults.any(|e| cib.attr(e, "name") == Some("timeout"));
-    let mut found = Vec::new();
-    for e in configured(cib).filter(|e| cib.name(*e) == "primitive") {
-        let timeouts = if has_default { None } else { lacking_timeouts(cib, e, agents) };
-        found.extend(unmonitored(cib, e).into_iter().chain(timeouts).map(|text| (e, text)));
-    }
-    found
 }
 
 fn wrong_option(cib: &Document, pair: ElementId) -> Option<String> {
@@ -141,34 +123,4 @@ fn unmonitored(cib: &Document, e: ElementId) -> Option<String> {
     Some(format!(
         "{id} has no monitor, so a failure goes unnoticed: add op.monitor.interval = \"10s\""
     ))
-}
-
-/// An operator who only wanted another interval may likewise lose the timeouts that the agent recommends.
-fn lacking_timeouts(cib: &Document, e: ElementId, agents: &mut Catalog) -> Option<String> {
-    let agent = update::agent(cib, e).filter(|_| cib.attr(e, "template").is_none())?;
-    let advised = &agents.metadata(&agent)?.actions;
-    let roles = ["promote", "demote"].into_iter().filter(|_| edit::is_promotable(cib, e));
-    let mut lines = Vec::new();
-    for name in ["start", "stop", "monitor"].into_iter().chain(roles) {
-        let timeout =
-            advised.iter().find(|it| it.name == name).and_then(|it| it.timeout.as_deref());
-        let Some(timeout) = timeout.filter(|it| timeout_ms(Some(it)) > DEFAULT_TIMEOUT_MS) else {
-            continue;
-        };
-        let all = cib.children_named(e, "operations").flat_map(|list| cib.children(list));
-        let own = Vec::from_iter(all.filter(|op| cib.attr(*op, "name") == Some(name)));
-        let lacking = own.iter().filter(|op| !has_timeout(cib, **op));
-        let keys = lacking.map(|op| match cib.attr(*op, "role") {
-            Some(role) => format!("\"{name}:{role}\""),
-            None => name.to_owned(),
-        });
-        let absent = (own.is_empty() && name != "monitor").then(|| name.to_owned());
-        lines.extend(keys.chain(absent).map(|key| format!("op.{key}.timeout = \"{timeout}\"")));
-    }
-    let (id, seconds) = (cib.id(e).filter(|_| !lines.is_empty())?, DEFAULT_TIMEOUT_MS / 1000);
-    Some(format!("{id} gets {seconds} s where its agent recommends more: add {}", lines.join(", ")))
-}
-
-fn has_timeout(cib: &Document, op: ElementId) -> bool {
-    cib.attr(op, "timeout").is_some() || nvpairs::Pairs::options(op).get(cib, "timeout").is_some()
 }

@@ -12,11 +12,11 @@ use lockstep_model::edit::runtime::remove_agents_state;
 use lockstep_model::policy::strategy;
 
 use super::read;
-use crate::cli::manifest;
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
+use lockstep_daemon::manifest;
 
 /// Print the configuration as a manifest, or as XML for another cluster.
 ///

@@ -50,7 +50,7 @@ fn manifest_notes(name: &str, text: &[u8]) -> Result<Vec<Note>, Failure> {
     let agents = &mut Catalog::lenient();
     let (empty, merged) = manifest_file::on_empty_cluster(name, text, agents)?;
     let proposal = Proposal { name, cib: &merged.cib, origin: &|e| merged.origin(e) };
-    let mut notes = checks::new_mistakes(None, &empty, &merged, agents);
+    let mut notes = checks::new_mistakes(None, &empty, &merged);
     notes.extend(proposal.agent_notes(None, agents));
     // These errors name the likely word. The engine would only repeat them.
     if notes.iter().all(|note| note.severity != Severity::Error) {

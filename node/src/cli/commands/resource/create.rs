@@ -9,7 +9,6 @@ use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::create::{CannotCreate, New, Place, create, exists_as};
 use lockstep_model::edit::operation::{self, OperationSetting};
-use lockstep_model::edit::protection::PROTECTED;
 use lockstep_model::edit::utilization::{self, Amount};
 use lockstep_model::edit::{self, constrain};
 use lockstep_model::orders::WATCHDOG_AGENT;
@@ -70,7 +69,7 @@ pub(crate) struct CreateArgs {
 /// Checks that the cluster reads these options of a resource. Others are accepted: programs keep
 /// their own there. Only a name that is probably misspelt is refused.
 pub(crate) fn check_options(options: &BTreeMap<String, String>, force: bool) -> Outcome {
-    let known = || support::names(Kind::ResourceOption).chain([PROTECTED]);
+    let known = || support::names(Kind::ResourceOption);
     for name in options.keys().filter(|name| !force && known().all(|known| known != *name)) {
         if let Some(known) = nearest(name, known()) {
             let message = format!(
@@ -105,7 +104,7 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
     let options = pairs(&arguments.options)?;
     check_options(&options, arguments.force.force)?;
     let metadata = (!arguments.unchecked).then(|| agents::checked(agent)).transpose()?;
-    let live = then.cluster_or_file()?;
+    let live = then.cluster_or_file()?.insisting(arguments.force.force);
     let metadata = metadata.as_ref();
     let new = New { id, agent, metadata, parameters: &parameters, options: &options, place };
     let make = |cib: &mut Document| {

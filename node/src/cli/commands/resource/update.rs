@@ -69,7 +69,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         return Err(Failure::new(Exit::Usage, message));
     }
     check_options(&options, force.force)?;
-    let live = then.cluster_or_file()?;
+    let live = then.cluster_or_file()?.insisting(force.force);
     let cib = live.cib()?;
     let has_run = !super::whereabouts(&cib, find(&cib, id)?).active.is_empty();
     let (keeps_running, updated) = (has_run && !options.contains_key("target-role"), [id.as_str()]);

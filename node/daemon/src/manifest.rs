@@ -5,7 +5,7 @@
 
 mod alone;
 #[cfg(any(test, fuzzing))]
-pub(super) mod claim;
+pub mod claim;
 mod export;
 mod interventions;
 mod keys;
@@ -14,10 +14,12 @@ mod merge;
 mod modes;
 mod print;
 mod read;
+mod renames;
 mod schema;
 mod sweep;
 #[cfg(test)]
 mod tests;
+mod timeouts;
 mod treatment;
 mod tree;
 
@@ -26,15 +28,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_base::text::is_in_xml;
 use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::spelling::nearest;
+use lockstep_model::edit::rename::Names;
 
-pub(super) use export::{Export, export};
-pub(super) use keys::OPERATIONS;
-pub(super) use merge::merge;
-pub(super) use schema::schema;
+pub use export::{Export, export};
+pub use keys::OPERATIONS;
+pub use merge::merge;
+pub use schema::schema;
 
 /// A file, as the elements that it asks for.
-#[derive(Debug)]
-pub(super) struct Manifest {
+#[derive(Clone, Debug)]
+pub struct Manifest {
     /// A `<configuration>`. Sets, pairs and operations of the short form have no ids.
     elements: Document,
     places: BTreeMap<ElementId, Position>,
@@ -44,44 +47,46 @@ pub(super) struct Manifest {
     fetched: BTreeSet<ElementId>,
     /// The primitives about whose operations the file says nothing.
     without_operations: BTreeSet<ElementId>,
+    /// The names of resources, by those that they have had before.
+    renamed: Names,
 }
 
 /// Where a value is that does not stand in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Source {
+pub enum Source {
     Variable(String),
     File(String),
 }
 
 /// What becomes of the resources, constraints and settings that a manifest does not name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Unnamed {
+pub enum Unnamed {
     Keep,
     Prune,
 }
 
 /// A CIB with a manifest in it.
-pub(super) struct Merged {
-    pub(super) cib: Document,
+pub struct Merged {
+    pub cib: Document,
     /// The elements that the manifest names, with their positions in it.
-    pub(super) named: BTreeMap<ElementId, Position>,
+    pub named: BTreeMap<ElementId, Position>,
     /// The primitives that are to get the operations which their agents recommend.
-    pub(super) without_operations: Vec<ElementId>,
+    pub without_operations: Vec<ElementId>,
     /// What pruning would have deleted.
-    pub(super) kept: Vec<String>,
+    pub kept: Vec<String>,
     /// The state of nodes and agents in the manifest that differs from the cluster's.
-    pub(super) left_alone: Vec<String>,
+    pub left_alone: Vec<String>,
     /// The interventions that only the cluster or only the manifest has. They stay as they are.
-    pub(super) interventions: Vec<String>,
+    pub interventions: Vec<String>,
     /// The sources that had no value, so that the cluster keeps its own.
-    pub(super) unset: Vec<String>,
+    pub unset: Vec<String>,
     /// The elements whose values are outside of the file.
-    pub(super) secrets: Vec<ElementId>,
+    pub secrets: Vec<ElementId>,
 }
 
 impl Merged {
     /// The position in the manifest of an element, or of the nearest one around it.
-    pub(super) fn origin(&self, e: ElementId) -> Option<Position> {
+    pub fn origin(&self, e: ElementId) -> Option<Position> {
         let mut around = std::iter::successors(Some(e), |e| self.cib.parent(*e));
         around.find_map(|e| self.named.get(&e).copied())
     }
@@ -90,7 +95,7 @@ impl Merged {
 /// Why a file cannot be applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {}, column {}: {text}", place.line, place.column)]
-pub(super) struct Mistake {
+pub struct Mistake {
     place: Position,
     text: String,
 }
@@ -103,7 +108,7 @@ impl Mistake {
 
 impl Manifest {
     /// Fills in the values from outside of the file. If `fetch` has none, the cluster keeps its present value.
-    pub(super) fn fetch_secrets(
+    pub fn fetch_secrets(
         &mut self,
         fetch: impl Fn(&Source) -> Result<Option<String>, String>,
     ) -> Result<(), Mistake> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_daemon::analysis::redact::without_secret;
+use crate::analysis::redact::without_secret;
 use lockstep_engine::config::{OPERATION_OPTIONS, OptionSpec, RESOURCE_OPTIONS};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
@@ -20,28 +20,28 @@ use super::treatment::{
 use super::tree::{Item, Value};
 
 /// A manifest, ready to be printed.
-pub(crate) struct Export {
+pub struct Export {
     sections: Vec<Item>,
     /// The interventions of operators that it contains.
-    pub(crate) interventions: Vec<String>,
+    pub interventions: Vec<String>,
     /// The options that keep resources stopped.
-    pub(crate) stops: Vec<String>,
+    pub stops: Vec<String>,
     /// Options that the cluster does not know, and that it therefore lacks.
-    pub(crate) omitted: Vec<String>,
+    pub omitted: Vec<String>,
 }
 
 impl Export {
-    pub(crate) fn to_toml(&self) -> String {
+    pub fn to_toml(&self) -> String {
         print::toml(&self.sections)
     }
 
-    pub(crate) fn to_json(&self) -> impl serde::Serialize {
+    pub fn to_json(&self) -> impl serde::Serialize {
         Value::Table(self.sections.clone())
     }
 }
 
 /// Exports a CIB of the latest schema.
-pub(crate) fn export(cib: &Document) -> Export {
+pub fn export(cib: &Document) -> Export {
     let referenced = referenced_ids(cib);
     let mut cib = cib.clone();
     let omitted = strip(&mut cib, &referenced);

@@ -1,6 +1,6 @@
 //! Reads, merges and exports manifests.
 
-use lockstep_daemon::analysis::changes;
+use crate::analysis::changes;
 
 use super::claim::{CLUSTER, cluster, holds_for};
 use super::*;
@@ -191,6 +191,41 @@ fn a_constraint_replaces_the_one_that_says_the_same() {
     let file = "constraints.soft = { order = 'db-clone', then = 'web', optional = true }";
     let expected = "removed constraint db-clone before web: Mandatory; added constraint db-clone before web: Optional";
     assert_eq!(effect(file, Unnamed::Keep), expected);
+}
+
+#[test]
+fn a_former_name_counts_until_the_cluster_has_the_new_one() {
+    let renames =
+        |file: &str| Vec::from_iter(Manifest::read(file.as_bytes()).unwrap().renames(&cluster()));
+    let pair = |old: &str, new: &str| (old.to_owned(), new.to_owned());
+    let file =
+        "[resources.pg]\nagent = 'ocf:heartbeat:pgsqlms'\nclone = true\nrenamed-from = 'db'\n";
+    assert_eq!(renames(file), [pair("db", "pg"), pair("db-clone", "pg-clone")]);
+    assert_eq!(renames(&file.replace("'db'", "'gone'")), []);
+    assert_eq!(renames(&file.replace("resources.pg", "resources.server")), []);
+    let both = format!("{file}[resources.db]\nagent = 'systemd:db'");
+    assert!(mistake(&both).contains("still has a resource 'db'"));
+}
+
+#[test]
+fn an_interval_alone_keeps_the_timeouts_that_the_agent_recommends() {
+    let advice = |_: &_| {
+        let xml = r#"<resource-agent name="a"><parameters/><actions><action name="start" timeout="20s"/>
+            <action name="stop" timeout="120s"/><action name="monitor" timeout="30s"/></actions></resource-agent>"#;
+        lockstep_model::metadata::Metadata::parse(xml.as_bytes()).unwrap().actions
+    };
+    let effect = |file: &str| {
+        let read = Manifest::read(file.as_bytes()).unwrap();
+        let completed = read.with_timeouts(&cluster(), Unnamed::Keep, advice);
+        let merged = merge(&cluster(), &completed, Unnamed::Keep).unwrap().cib;
+        let operations = merged.subtree(merged.root()).filter(|e| merged.name(*e) == "op");
+        let new = operations.filter(|op| merged.id(*op).is_some_and(|id| id.starts_with("mail")));
+        Vec::from_iter(new.filter_map(|op| merged.attr(op, "timeout").map(str::to_owned))).join(" ")
+    };
+    let file = "[resources.mail]\nagent = 'ocf:a:b'\nop.monitor.interval = '5s'\n";
+    assert_eq!(effect(file), "30s 120s");
+    assert_eq!(effect(&format!("{file}op.stop.timeout = '1min'")), "30s 1min");
+    assert_eq!(effect(&format!("{file}[op-defaults]\ntimeout = '1min'")), "");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::{Manifest, Mistake, Source, did_you_mean};
 type Read<T = ()> = Result<T, Mistake>;
 
 impl Manifest {
-    pub(crate) fn read(bytes: &[u8]) -> Read<Self> {
+    pub fn read(bytes: &[u8]) -> Read<Self> {
         let file = tree::parse(bytes)?;
         // A failed export or template leaves an empty file. Pruning to that would delete everything.
         if file.table_of(&keys::names(keys::FILE))?.is_empty() {
@@ -29,6 +29,7 @@ impl Manifest {
             secrets: BTreeMap::new(),
             fetched: BTreeSet::new(),
             without_operations: BTreeSet::new(),
+            renamed: BTreeMap::new(),
         };
         if let Some(sections) = file.get("xml") {
             for section in sections.table_of(&keys::XML_SECTIONS)? {
@@ -106,6 +107,7 @@ impl Manifest {
                 check_member(member, &by_name, &mut grouped)?;
             }
         }
+        entries.iter().try_for_each(|entry| self.former_name(entry, &by_name))?;
         for entry in entries.iter().filter(|entry| !grouped.contains(entry.key.as_str())) {
             let parent = self.clone_around(section, entry)?.unwrap_or(section);
             self.resource(parent, entry, &by_name)?;
@@ -141,7 +143,7 @@ impl Manifest {
         by_name: &BTreeMap<&str, &Item>,
     ) -> Read {
         if entry.get("xml").is_some() {
-            entry.table_of(&["xml", "clone", "clone-name"])?;
+            entry.table_of(&["xml", "clone", "clone-name", "renamed-from"])?;
             let kinds = ["primitive", "group", "clone", "bundle", "template"];
             return self.entry_in_xml(parent, entry, "id", &kinds);
         }

@@ -38,7 +38,7 @@ pub(super) fn cluster() -> Document {
 
 /// A file is refused with a place in it, or it can be merged. If the result is valid, neither the same file nor an
 /// export of the result changes that again. Returns whether it was valid.
-pub(crate) fn holds_for(bytes: &[u8]) -> bool {
+pub fn holds_for(bytes: &[u8]) -> bool {
     let manifest = match Manifest::read(bytes) {
         Ok(manifest) => manifest,
         Err(mistake) => {

@@ -15,7 +15,7 @@ const USUAL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 
 impl Manifest {
     /// A CIB with nothing but the machines that the manifest names.
-    pub(crate) fn empty_cluster(&self) -> Document {
+    pub fn empty_cluster(&self) -> Document {
         let mut cib = Document::new("cib");
         let root = cib.root();
         cib.set_attr(root, "validate-with", &Version::LATEST.name());

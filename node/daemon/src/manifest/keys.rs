@@ -35,11 +35,16 @@ pub(super) const NODE: &[Key] = &[
 pub(super) const RESOURCE: &[Key] = &[
     key("agent", "agent", "Agent, for example ocf:heartbeat:IPaddr2 or fence_ipmilan"),
     key("members", "names", "Members of a group, in the order in which they start"),
+    key("renamed-from", "text", "Its earlier name; it gets the new one without a stop"),
     key("description", "text", "A text for people"),
     key("parameters", "parameters", "Parameters of the agent"),
     key("options", "resource-options", "Options of the resource"),
     key("needs", "amounts", "What it takes of a node's capacity, for example cpu = 2"),
-    key("op", "operations", "All of its operations; by default those that the agent recommends"),
+    key(
+        "op",
+        "operations",
+        "All of its operations; by default those that the agent recommends, and with its timeouts",
+    ),
     key("clone", "clone", "true, or options of the clone: it runs on all nodes"),
     key("clone-name", "text", "Name of the clone; by default NAME-clone"),
     XML,
@@ -77,7 +82,7 @@ pub(super) const RESOURCE_SETS: &[(&str, &str)] = &[
 ];
 
 /// The operations that the cluster asks for. Agents may have further ones.
-pub(crate) const OPERATIONS: [&str; 10] = [
+pub const OPERATIONS: [&str; 10] = [
     "start",
     "stop",
     "monitor",

@@ -3,13 +3,12 @@
 use lockstep_engine::config::{
     DESCRIPTIVE_OPTIONS, FENCE_PARAMETERS, OPERATION_OPTIONS, OPTIONS, OptionSpec, RESOURCE_OPTIONS,
 };
-use lockstep_model::edit::protection::PROTECTED;
 use lockstep_model::policy::values::{UNITS, ValueType};
 use serde_json::{Map, Value, json};
 
 use super::keys::{self, Constraint, Key};
 
-pub(crate) fn schema() -> Value {
+pub fn schema() -> Value {
     let mut constraints = Vec::from_iter(keys::CONSTRAINTS.iter().map(constraint));
     constraints.push(only([("xml", reference("text"))], &["xml"]));
     let mut schema = table(keys::FILE);
@@ -33,7 +32,7 @@ pub(crate) fn schema() -> Value {
         "parameters": typed_settings(FENCE_PARAMETERS),
         "secrets": each(reference("source")),
         "cluster-options": cluster_options(),
-        "resource-options": resource_options(),
+        "resource-options": options(RESOURCE_OPTIONS),
         "operation-options": options(OPERATION_OPTIONS),
         "operations": operations(),
         "clone": { "anyOf": [{ "type": "boolean" }, reference("resource-options")] },
@@ -104,13 +103,6 @@ fn constraint(kind: &Constraint) -> Value {
 fn cluster_options() -> Value {
     let mut options = typed_settings(&[OPTIONS, DESCRIPTIVE_OPTIONS].concat());
     options["additionalProperties"] = false.into();
-    options
-}
-
-fn resource_options() -> Value {
-    let mut options = options(RESOURCE_OPTIONS);
-    options["properties"][PROTECTED] =
-        described(or_source(reference("boolean")), "Whether its deletion is refused");
     options
 }
 

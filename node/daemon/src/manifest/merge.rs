@@ -17,11 +17,7 @@ use super::marks::{self, is_marked};
 use super::treatment::{Treatment, is_plain_set, is_set, label, referenced_ids};
 use super::{Manifest, Merged, Mistake, Unnamed, did_you_mean, interventions, modes, sweep};
 
-pub(crate) fn merge(
-    cib: &Document,
-    manifest: &Manifest,
-    unnamed: Unnamed,
-) -> Result<Merged, Mistake> {
+pub fn merge(cib: &Document, manifest: &Manifest, unnamed: Unnamed) -> Result<Merged, Mistake> {
     let wanted = &manifest.elements;
     let mut merge = Merge {
         manifest,

@@ -5,11 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
-use lockstep_daemon::host::agent::Metadata;
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_model::edit::nvpairs::Pairs;
-use lockstep_model::edit::{self, update};
-use lockstep_model::orders::AgentName;
+
+use super::nvpairs::Pairs;
+use super::update;
+use crate::edit;
+use crate::metadata::Metadata;
+use crate::orders::AgentName;
 
 /// OCF agents that own nothing, or name their thing after the resource unless a parameter of [`NAMING`] is set.
 const NAMED_BY_RESOURCE: [&str; 10] = [
@@ -29,11 +31,11 @@ const NAMING: [&str; 3] = ["name", "pidfile", "state"];
 type Parameters<'c> = BTreeSet<(&'c str, &'c str)>;
 
 /// A resource that a change makes the twin of another one.
-pub(crate) struct Twin {
-    pub(crate) primitive: ElementId,
+pub struct Twin {
+    pub primitive: ElementId,
     /// Whether one of the two existed before the change.
-    pub(crate) concerns_existing: bool,
-    pub(crate) text: String,
+    pub concerns_existing: bool,
+    pub text: String,
 }
 
 /// A primitive, with all that its agent gets.
@@ -45,13 +47,13 @@ struct Owner<'c> {
 }
 
 /// The names of the parameters that an agent calls unique.
-pub(crate) fn unique_parameters(metadata: Option<&Metadata>) -> Vec<String> {
+pub fn unique_parameters(metadata: Option<&Metadata>) -> Vec<String> {
     let all = metadata.into_iter().flat_map(|metadata| &metadata.parameters);
     all.filter(|parameter| parameter.unique).map(|parameter| parameter.name.clone()).collect()
 }
 
 /// The twins that `before` does not have. `unique` is only asked about agents whose resources have changed.
-pub(crate) fn new_twins(
+pub fn new_twins(
     before: Option<&Document>,
     after: &Document,
     mut unique: impl FnMut(&AgentName) -> Vec<String>,
@@ -94,7 +96,9 @@ fn words(twin: &Owner<'_>, other: &str, thing: &Parameters<'_>, may_be_renamed: 
     let same =
         if names.is_empty() { String::new() } else { format!(" with the same {}", listed(&names)) };
     let hint = if may_be_renamed {
-        format!("If {id} is its new name, delete {other} first, or use `config apply --prune`.")
+        format!(
+            "If {id} is its new name, use `lockstep resource rename {other} {id}`, or renamed-from = \"{other}\" in a manifest."
+        )
     } else {
         "Give each its own parameters, or delete one of them.".to_owned()
     };
@@ -147,16 +151,28 @@ impl<'c> Owner<'c> {
 
 #[cfg(test)]
 mod tests {
+    use std::fmt::Write;
+
+    use lockstep_engine::parse::Limits;
+
     use super::*;
-    use crate::cli::manifest::{Manifest, Unnamed, merge};
 
     /// Each resource is its agent, followed by its parameters.
     fn cib(resources: &[(&str, &str)]) -> Document {
-        let lines = ["a", "b", "c"].iter().zip(resources).map(|(id, (agent, parameters))| {
-            format!("resources.{id} = {{ agent = '{agent}', parameters = {{ {parameters} }} }}\n")
-        });
-        let manifest = Manifest::read(String::from_iter(lines).as_bytes()).unwrap();
-        merge(&manifest.empty_cluster(), &manifest, Unnamed::Keep).unwrap().cib
+        let mut xml = String::from("<cib><configuration><resources>");
+        for (id, (agent, parameters)) in ["a", "b", "c"].iter().zip(resources) {
+            let AgentName { class, kind, .. } = agent.parse().unwrap();
+            let _ = write!(
+                xml,
+                "<primitive id='{id}' class='{class}' type='{kind}'><instance_attributes>"
+            );
+            for (name, value) in parameters.split(", ").filter_map(|it| it.split_once(" = ")) {
+                let _ = write!(xml, "<nvpair name='{name}' value='{value}'/>");
+            }
+            xml += "</instance_attributes></primitive>";
+        }
+        xml += "</resources></configuration></cib>";
+        Document::parse(xml.as_bytes(), &Limits::default()).unwrap()
     }
 
     fn twins(before: &[(&str, &str)], after: &[(&str, &str)]) -> usize {

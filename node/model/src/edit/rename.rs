@@ -1,0 +1,178 @@
+//! Gives resources other names in a configuration, with everything that refers to them.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use lockstep_engine::parse::{Document, ElementId, is_attribute_name};
+
+use super::difference::DRBD_CONSTRAINT;
+use super::id::new_id;
+use super::runtime::AGENTS_SUFFIXES;
+use super::{hold, meta, resource, section, update, with_parents};
+use crate::orders::SECRET;
+
+/// The new names of resources, by their old ones.
+pub type Names = BTreeMap<String, String>;
+
+/// How the ids of moves and bans begin. The name of their resource follows.
+const MOVES: [&str; 5] =
+    ["cli-prefer-rule-", "cli-prefer-expr-", "cli-prefer-lifetime-end-", "cli-prefer-", "cli-ban-"];
+
+/// Why a resource cannot get a name.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CannotRename {
+    #[error("there is no such resource")]
+    Unknown,
+    #[error(
+        "'{0}' is not a valid name: begin with a letter, and use letters, digits, '-', '_' and '.'"
+    )]
+    BadName(String),
+    #[error("the configuration already has the name '{0}'")]
+    Taken(String),
+    #[error("{0} depends on its name. Delete it, and create it under the new one")]
+    Bound(&'static str),
+    #[error("it is being restarted or deleted")]
+    Held,
+}
+
+/// Renames one resource. A refusal changes nothing.
+pub fn rename(cib: &mut Document, old: &str, new: &str) -> Result<(), CannotRename> {
+    let renamed = check(cib, old, new)?;
+    cib.set_attr(renamed, "id", new);
+    for e in Vec::from_iter(configured(cib)) {
+        let changes = cib.attrs(e).filter_map(|(name, value)| {
+            Some((name.to_owned(), reference(cib, e, (name, value), [old, new])?))
+        });
+        for (name, value) in Vec::from_iter(changes) {
+            cib.set_attr(e, &name, &value);
+        }
+    }
+    for part in ["crm_config", "nodes"].map(|name| section(cib, name)).into_iter().flatten() {
+        rename_pairs(cib, part, |name| agents_attribute(name, [old, new]));
+    }
+    Ok(())
+}
+
+/// The clone of a primitive, with its new name, if the clone is named after the primitive.
+pub fn of_clone(cib: &Document, old: &str, new: &str) -> Option<(String, String)> {
+    let clone = cib.id(super::parent(cib, resource(cib, old)?)?)?;
+    let end = clone.strip_prefix(old).filter(|end| *end == "-clone")?;
+    Some((clone.to_owned(), format!("{new}{end}")))
+}
+
+/// The new name of an attribute or option in which an agent keeps its state.
+pub(crate) fn agents_attribute(name: &str, [old, new]: [&str; 2]) -> Option<String> {
+    if name.strip_prefix("master-") == Some(old) {
+        return Some(format!("master-{new}"));
+    }
+    let end = name.strip_prefix(old).filter(|end| AGENTS_SUFFIXES.contains(end))?;
+    Some(format!("{new}{end}"))
+}
+
+/// Gives the pairs below an element their new names. They replace siblings that have these names already.
+pub(crate) fn rename_pairs(
+    cib: &mut Document,
+    top: ElementId,
+    new_name: impl Fn(&str) -> Option<String>,
+) {
+    let pairs = cib.descendants(top).filter(|e| cib.name(*e) == "nvpair");
+    let pairs = pairs.filter_map(|e| Some((e, cib.parent(e)?, new_name(cib.attr(e, "name")?)?)));
+    for (pair, set, name) in Vec::from_iter(pairs) {
+        let namesakes = cib.children(set).filter(|e| cib.attr(*e, "name") == Some(&name));
+        Vec::from_iter(namesakes).into_iter().for_each(|e| cib.remove(e));
+        cib.set_attr(pair, "name", &name);
+        if let Some(id) = cib.id(pair).and(cib.id(set)).map(|set| format!("{set}-{name}")) {
+            let id = new_id(cib, &id);
+            cib.set_attr(pair, "id", &id);
+        }
+    }
+}
+
+fn configured(cib: &Document) -> impl Iterator<Item = ElementId> {
+    cib.child(cib.root(), "configuration").into_iter().flat_map(|e| cib.descendants(e))
+}
+
+fn check(cib: &Document, old: &str, new: &str) -> Result<ElementId, CannotRename> {
+    let renamed = resource(cib, old).ok_or(CannotRename::Unknown)?;
+    // A colon would make it the instance of a clone.
+    if !is_attribute_name(new) || new.contains(':') {
+        return Err(CannotRename::BadName(new.to_owned()));
+    }
+    if configured(cib).any(|e| cib.id(e) == Some(new)) {
+        return Err(CannotRename::Taken(new.to_owned()));
+    }
+    let around = || with_parents(cib, renamed);
+    let is_held = |e| {
+        let held = hold::read(cib, e).and_then(|(_, id)| resource(cib, id));
+        held.is_some_and(|held| around().any(|e| e == held))
+    };
+    if configured(cib).any(is_held) {
+        return Err(CannotRename::Held);
+    }
+    let is_primitive = cib.name(renamed) == "primitive";
+    let is_connection = update::agent(cib, renamed).is_some_and(|agent| agent.kind == "remote");
+    let mut holders = around().chain(update::template(cib, renamed));
+    let bound = if around().any(|e| cib.name(e) == "bundle") {
+        "a bundle"
+    } else if update::is_fence_device(cib, renamed) {
+        "a fence device"
+    } else if is_connection || meta::get(cib, renamed, "remote-node").is_some() {
+        "a remote node or guest"
+    } else if is_primitive && holders.any(|e| has_secret(cib, e)) {
+        "a resource with secrets of cibsecret"
+    } else {
+        return Ok(renamed);
+    };
+    Err(CannotRename::Bound(bound))
+}
+
+/// Each machine keeps the secrets in a folder with the name of their resource.
+fn has_secret(cib: &Document, holder: ElementId) -> bool {
+    let sets = cib.children_named(holder, "instance_attributes");
+    sets.flat_map(|set| cib.children(set)).any(|pair| cib.attr(pair, "value") == Some(SECRET))
+}
+
+/// The new value of an attribute that refers to the resource.
+fn reference(
+    cib: &Document,
+    e: ElementId,
+    (name, value): (&str, &str),
+    [old, new]: [&str; 2],
+) -> Option<String> {
+    let is_container = || {
+        cib.attr(e, "name") == Some("container")
+            && cib.parent(e).is_some_and(|set| cib.name(set) == "meta_attributes")
+    };
+    let whole = || (value == old).then(|| new.to_owned());
+    match (cib.name(e), name) {
+        (_, "rsc" | "with-rsc" | "first" | "then" | "reference") => whole(),
+        ("resource_ref" | "obj_ref", "id") => whole(),
+        ("nvpair", "value") if is_container() => whole(),
+        ("expression", "attribute") => agents_attribute(value, [old, new]),
+        // A permission that denies has to go on doing so.
+        (_, "xpath") => Some(['"', '\''].into_iter().fold(value.to_owned(), |path, quote| {
+            path.replace(&format!("{quote}{old}{quote}"), &format!("{quote}{new}{quote}"))
+        })),
+        (_, "id") => {
+            let mut around = std::iter::successors(Some(e), |e| cib.parent(*e));
+            let location = around.find(|e| cib.name(*e) == "rsc_location")?;
+            // The location itself comes before its rule.
+            cib.attr(location, "rsc").filter(|rsc| [old, new].contains(rsc))?;
+            Some(new_id(cib, &id_in_location(value, [old, new])?))
+        }
+        _ => None,
+    }
+}
+
+/// `resource clear` and DRBD's handlers find their constraints by ids that contain the name.
+fn id_in_location(id: &str, [old, new]: [&str; 2]) -> Option<String> {
+    if id.starts_with(DRBD_CONSTRAINT) {
+        return Some(format!("{}{new}", id.strip_suffix(old)?));
+    }
+    MOVES.iter().find_map(|begin| {
+        let end = id.strip_prefix(begin)?.strip_prefix(old)?;
+        Some(format!("{begin}{new}{end}"))
+    })
+}

@@ -1,0 +1,56 @@
+use lockstep_engine::parse::Limits;
+
+use super::*;
+
+/// Everything that can refer to a resource. `other` has a name that begins alike.
+const CIB: &str = r#"<cib><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="o-NAME_REPL_INFO" name="NAME_REPL_INFO" value="n1"/>
+</cluster_property_set></crm_config>
+<nodes><node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a-master-NAME" name="master-NAME" value="9"/>
+<nvpair id="a2" name="master-db2" value="db"/></instance_attributes></node></nodes>
+<resources><primitive id="NAME" class="systemd" type="db"/>
+<primitive id="db2" class="systemd" type="other">
+<meta_attributes id="m"><nvpair id="m1" name="container" value="NAME"/></meta_attributes></primitive>
+<primitive id="board" class="stonith" type="fence_x"/><bundle id="box"><primitive id="inside"/></bundle>
+<primitive id="safe" class="ocf" type="x">
+<instance_attributes id="s"><nvpair id="s1" name="password" value="lrm://"/></instance_attributes></primitive>
+</resources>
+<constraints><rsc_order id="c1" first="NAME" then="db2"/><rsc_colocation id="c2" rsc="db2" with-rsc="NAME"/>
+<rsc_order id="c3"><resource_set id="set"><resource_ref id="NAME"/></resource_set></rsc_order>
+<rsc_location id="cli-ban-NAME-on-n1" rsc="NAME" node="n1"/><rsc_location id="cli-prefer-db2" rsc="db2"/>
+<rsc_location id="cli-prefer-NAME" rsc="NAME"><rule id="cli-prefer-rule-NAME">
+<expression id="e" attribute="master-NAME"/></rule></rsc_location></constraints>
+<tags><tag id="t"><obj_ref id="NAME"/></tag></tags>
+<acls><acl_role id="r"><acl_permission id="p1" reference="NAME"/>
+<acl_permission id="p2" xpath="//primitive[@id='NAME']"/></acl_role></acls>
+</configuration></cib>"#;
+
+fn cib(name: &str) -> Document {
+    Document::parse(CIB.replace("NAME", name).as_bytes(), &Limits::default()).unwrap()
+}
+
+#[test]
+fn every_reference_follows_and_nothing_else() {
+    let mut renamed = cib("db");
+    rename(&mut renamed, "db", "pg").unwrap();
+    assert_eq!(renamed.to_xml(), cib("pg").to_xml());
+}
+
+#[test]
+fn a_refusal_says_why_and_changes_nothing() {
+    for (old, new, why) in [
+        ("mail", "post", "no such resource"),
+        ("db", "my db", "not a valid name"),
+        ("db", "db:0", "not a valid name"),
+        ("db", "c1", "already has the name 'c1'"),
+        ("db", "db", "already has the name 'db'"),
+        ("board", "plug", "a fence device"),
+        ("inside", "within", "a bundle"),
+        ("safe", "vault", "secrets"),
+    ] {
+        let mut refused = cib("db");
+        let error = rename(&mut refused, old, new).unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+        assert_eq!(refused.to_xml(), cib("db").to_xml());
+    }
+}
