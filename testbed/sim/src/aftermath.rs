@@ -7,14 +7,14 @@ mod damage;
 mod half_broken;
 mod operator;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_consensus::random::Random;
 
 use super::Simulation;
 use super::bugs::Bug;
 use super::check::STATUS_RULE;
-use super::mode::{Faults, Setup};
+use super::mode::{Faults, Mode, Setup};
 use super::scenario::{Profile, Scenario};
 use super::script::Choices;
 use super::world::{MachineId, Phase, ServiceRole, World, note};
@@ -30,12 +30,33 @@ const RECOVERY_US: (u64, u64) = (15_000_000, 60_000_000);
 /// Seconds within which a date may fall into the time of the damage.
 const NEAR_S: i64 = 40;
 
+/// Duration of the faults in a run that is about its aftermath, in microseconds.
+const BRIEF_TROUBLE_US: u64 = 8_000_000;
+
+/// A cluster for [`Mode::Advice`].
+pub(super) fn world(simulation: &Simulation, setup: Setup, choices: Choices) -> World {
+    let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
+    let mut world = World::new(&simulation, setup, choices);
+    world.scenario.trouble_us = world.choices.setting("brief_trouble_us", BRIEF_TROUBLE_US);
+    world
+}
+
 /// The state of an aftermath. It has dice of its own, so that a seed's run up to here does not depend on it.
 pub(super) struct Aftermath {
     random: Random,
     damage: Option<Damage>,
     before: Option<half_broken::Before>,
     stage: Stage,
+    /// Whether a machine may be stopped during maintenance, instead of being lost.
+    may_stop_machine: bool,
+    /// How a given configuration was before the damage. Many of them forbid that every service runs.
+    usual: Option<Usual>,
+}
+
+struct Usual {
+    roles: BTreeMap<String, ServiceRole>,
+    /// The texts of the problems.
+    problems: BTreeSet<String>,
 }
 
 enum Stage {
@@ -56,6 +77,10 @@ enum Stage {
         /// Number of acknowledged changes at that time. An operator's change that lands later voids the promise.
         changes: u64,
     },
+    /// Lockstep is being stopped on a machine, which leaves its services behind.
+    Stopping {
+        until_us: u64,
+    },
     Repairing(Operator),
 }
 
@@ -69,6 +94,7 @@ impl Aftermath {
         let mut random = Random::new(simulation.seed ^ 0x0af7_e4a7);
         let is_drawn = simulation.mode.is_mixed() && random.per_mille(SHARE);
         let is_wanted = is_drawn
+            || simulation.mode == Mode::Advice
             || matches!(
                 simulation.bug,
                 Some(Bug::StaleReserve | Bug::WrongRemedy | Bug::NoReports)
@@ -80,6 +106,8 @@ impl Aftermath {
             damage: None,
             before: None,
             stage,
+            may_stop_machine: simulation.mode == Mode::Advice,
+            usual: None,
         })
     }
 }
@@ -117,6 +145,7 @@ impl World {
             machine.log_disk.spare_next_sync();
             machine.journal_disk.spare_next_sync();
         }
+        self.note_usual();
         let was_promised =
             self.bug == Some(Bug::StaleReserve) && self.promise_of_survival().is_some();
         let until_us = self.now + self.do_damage();
@@ -134,6 +163,13 @@ impl World {
                 self.check_machines();
                 self.enter(Stage::Damaged { until_us: self.now + SHORT_NOTICE_US, was_promised });
             }
+            Stage::Damaged { .. } if self.damage() == Some(Damage::Maintenance) => {
+                let machine = self.any_controller().unwrap_or_default();
+                self.stop_unit(machine);
+                self.enter(Stage::Stopping { until_us: self.now + RECOVERY_US.0 });
+            }
+            Stage::Stopping { until_us } if self.now < *until_us => {}
+            Stage::Stopping { .. } => self.begin_repair(),
             &Stage::Damaged { was_promised, .. } => {
                 self.check_lasting_grey();
                 self.lose_machine(was_promised);
@@ -160,12 +196,19 @@ impl World {
         }
     }
 
-    fn begin_repair(&mut self) {
-        // The repair ends when every service runs, which many given configurations forbid.
-        match self.configuration.case {
-            Some(_) => self.phase = Phase::Done,
-            None => self.enter(Stage::Repairing(Operator::new(self.now))),
+    fn note_usual(&mut self) {
+        let leader = self.leader().filter(|_| self.configuration.case.is_some());
+        let usual = leader.and_then(|leader| self.whole_status(leader)).map(|status| Usual {
+            roles: self.roles(),
+            problems: status.problems.into_iter().map(|problem| problem.text).collect(),
+        });
+        if let Some(aftermath) = &mut self.aftermath {
+            aftermath.usual = usual;
         }
+    }
+
+    fn begin_repair(&mut self) {
+        self.enter(Stage::Repairing(Operator::new(self.now)));
     }
 
     fn lose_machine(&mut self, was_promised: bool) {

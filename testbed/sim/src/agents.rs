@@ -112,6 +112,7 @@ impl World {
     /// An executor runs an agent.
     pub(super) fn begin_run(&mut self, machine: MachineId, start: StartRun) {
         let StartRun { run, order, mut operation, fencing } = start;
+        self.aliases.resolve(&mut operation.resource);
         let is_changed = match self.bug {
             Some(Bug::ForgetAgent) => true,
             Some(Bug::ForgetParameters) => matches!(&*operation.task, "demote" | "notify"),

@@ -125,6 +125,10 @@ impl Summary {
         self.damaged_files += other.damaged_files;
         self.wrong_clocks += other.wrong_clocks;
         self.grey_faults += other.grey_faults;
+        self.manifests += other.manifests;
+        self.renames += other.renames;
+        self.waits += other.waits;
+        self.first_remedies += other.first_remedies;
         for (excuse, uses) in &other.excuses {
             *self.excuses.entry(*excuse).or_default() += uses;
         }

@@ -12,11 +12,12 @@
 //! | 8: who is there follows the leader that there is | `returned`, when the faults are over |
 //! | 9: no part contradicts itself | each part, after each input: `contradiction()` of executors, controllers and groups |
 //! | 10: what a command has acknowledged has happened | `commands`: at each answer, and after each entry |
-//! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`] |
+//! | 11: what `status` says is true | `status`: on every controller, every few seconds; its promises and remedies: [`super::aftermath`], `advice` |
 //! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
 //! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`]; `time`: after wrong clocks |
 //! | 15: no recovery waits without a reason | `waits`: at every plan |
 
+mod advice;
 mod commands;
 mod lives;
 mod log;
@@ -32,6 +33,7 @@ mod waits;
 
 use super::excuses::Excuses;
 use super::status::Answers;
+pub(super) use advice::says_to_wait;
 pub(super) use commands::CommandChecks;
 pub(super) use commands::RULE as COMMANDS_RULE;
 pub(super) use lives::LifeChecks;
@@ -44,6 +46,7 @@ pub(super) use time::LatePlan;
 
 /// Notes of the checks, for comparisons later in the run.
 pub(super) struct Checks {
+    advice: advice::AdviceChecks,
     pub(super) answers: Option<Answers>,
     pub(super) commands: CommandChecks,
     pub(super) excuses: Excuses,
@@ -60,6 +63,7 @@ pub(super) struct Checks {
 impl Checks {
     pub(super) fn new(compare_every: u64) -> Self {
         Self {
+            advice: advice::AdviceChecks::default(),
             answers: None,
             commands: CommandChecks::default(),
             excuses: Excuses::default(),

@@ -12,6 +12,7 @@ use lockstep_consensus::random::Random;
 use serde::{Deserialize, Serialize};
 
 use super::cases::Case;
+use super::renames::rename_keys;
 use super::script::Choices;
 use super::variants::Variant;
 
@@ -318,6 +319,31 @@ impl Configuration {
             self.limits.insert(id.clone(), Limit { active: 1, promoted: 0 });
             self.resources.push(Resource::plain(id, Shape::Primitive, 20));
         }
+    }
+
+    /// A name that no resource has had.
+    pub(super) fn fresh_name(&mut self) -> String {
+        self.next_id += 1;
+        format!("r{}", self.next_id)
+    }
+
+    /// Gives a drawn resource another name, with the primitives that are named after it.
+    pub(super) fn rename(&mut self, old: &str, new: &str) {
+        let ids = self.resources.iter_mut().map(|resource| &mut resource.id);
+        let named = self.constraints.iter_mut().flat_map(|it| {
+            it.xml = it.xml.replace(&format!("\"{old}\""), &format!("\"{new}\""));
+            &mut it.about
+        });
+        ids.chain(named).filter(|id| *id == old).for_each(|id| new.clone_into(id));
+        rename_keys(&mut self.preferences, old, new);
+        rename_keys(&mut self.limits, old, new);
+    }
+
+    /// Goes back to the resources and constraints of an earlier version.
+    pub(super) fn go_back_to(&mut self, earlier: &Self) {
+        self.resources.clone_from(&earlier.resources);
+        self.constraints.clone_from(&earlier.constraints);
+        self.preferences.clone_from(&earlier.preferences);
     }
 
     pub(super) fn remove_resource(&mut self, id: &str) {

@@ -67,6 +67,12 @@ pub struct Args {
     /// Compare the previews of five operations with what happens, on clusters that are sick or in the middle of plans
     #[arg(long, conflicts_with_all = ["mixed", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "select"])]
     previews: bool,
+    /// Apply ten random edits of a manifest, with renames, reverts and old files, and compare each with its preview
+    #[arg(long, conflicts_with_all = ["mixed", "previews", "worn", "grey", "hostile", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations", "until", "select"])]
+    manifests: bool,
+    /// After brief faults, break something for good in every seed, and follow the advice of the status
+    #[arg(long, conflicts_with_all = ["mixed", "previews", "manifests", "worn", "grey", "hostile", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
+    advice: bool,
     /// Damage files and set clocks wrong in every seed, beside its other faults
     #[arg(long, conflicts_with_all = ["mixed", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding"])]
     worn: bool,
@@ -195,6 +201,12 @@ impl Args {
         if self.previews {
             return Mode::Previews;
         }
+        if self.manifests {
+            return Mode::Manifests;
+        }
+        if self.advice {
+            return Mode::Advice;
+        }
         if self.worn {
             return Mode::Worn;
         }
@@ -305,6 +317,16 @@ fn plant_all(args: &Args, jobs: usize) -> ExitCode {
 
 fn told(outcome: &Outcome) -> String {
     let Outcome { seeds, total, found, .. } = outcome;
+    if total.manifests > 0 {
+        return format!(
+            "{seeds} seeds, {} with findings: {} manifests applied, {} of them with a rename; \
+             {} did not end as previewed because of an assumption that the preview had named",
+            found.len(),
+            total.manifests,
+            total.renames,
+            total.previews_excused,
+        );
+    }
     if total.previews > 0 {
         return format!(
             "{seeds} seeds, {} with findings: {} previews, {} of them in the middle of a plan or with a lost machine; \
@@ -322,7 +344,8 @@ fn told(outcome: &Outcome) -> String {
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
          {} damaged files, {} wrong clocks, \
-         {} half-broken states, {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest{}",
+         {} half-broken states, {} renames, {} waits that came true, {} first remedies, \
+         {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest{}",
         found.len(),
         total.time_us as f64 / 3.6e9,
         total.faults,
@@ -340,6 +363,9 @@ fn told(outcome: &Outcome) -> String {
         total.damaged_files,
         total.wrong_clocks,
         total.grey_faults,
+        total.renames,
+        total.waits,
+        total.first_remedies,
         total.membership_changes,
         total.upgrades,
         total.too_old,

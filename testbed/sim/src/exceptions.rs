@@ -414,6 +414,13 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "check/settled.rs",
         "begin_aftermath",
     ),
+    ("Advice is only judged once no new faults strike.", Gap, "check/advice.rs", "is_over"),
+    (
+        "No agent depends on the name of its resource, so no new name is tried.",
+        Gap,
+        "renames.rs",
+        "rename_some_resource",
+    ),
     ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (

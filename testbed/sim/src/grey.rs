@@ -58,6 +58,20 @@ pub(super) enum Grey {
 }
 
 impl Grey {
+    /// Whether it is a fault of this machine, or of a path to it.
+    pub(super) fn concerns(self, machine: MachineId) -> bool {
+        match self {
+            Self::Frozen { first, count } => (first..first + count).contains(&machine),
+            Self::BrokenPath(a, b) => a == machine || b == machine,
+            Self::ReadOnly(at)
+            | Self::ClosedPort(at)
+            | Self::SmallPackets(at)
+            | Self::Lossy(at)
+            | Self::NoExecutor(at)
+            | Self::EndingExecutor(at) => at == machine,
+        }
+    }
+
     /// Whether it only concerns the first `machines`.
     pub(super) fn is_among(self, machines: usize) -> bool {
         match self {

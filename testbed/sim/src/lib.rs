@@ -40,6 +40,7 @@ mod half_open;
 mod harm;
 mod harmless;
 mod hostile;
+mod manifests;
 mod members;
 pub mod mode;
 mod moments;
@@ -51,6 +52,7 @@ mod overtaken;
 pub mod policy;
 mod power_status;
 mod previews;
+mod renames;
 mod runbooks;
 mod scenario;
 mod script;
@@ -137,14 +139,18 @@ impl Simulation {
         };
         let setup = setup.chosen(&mut choices);
         let mut world = match mode {
-            Mode::Previews => previews::world(self),
+            Mode::Previews | Mode::Manifests => previews::world(self),
+            Mode::Advice => aftermath::world(self, setup, choices),
             Mode::Worn => damage::worn_world(self, setup, choices),
             Mode::Grey => grey::world(self, setup, choices),
             Mode::Hostile => hostile::world(self, setup, choices),
             _ => World::new(self, setup, choices),
         };
-        let finding =
-            find(|| if mode == Mode::Previews { previews::run(&mut world) } else { world.run() });
+        let finding = find(|| match mode {
+            Mode::Previews => previews::run(&mut world),
+            Mode::Manifests => manifests::run(&mut world),
+            _ => world.run(),
+        });
         self.report(world, finding)
     }
 
@@ -208,6 +214,14 @@ pub struct Summary {
     pub previews_in_trouble: u64,
     /// Those of them that did not come true, because an assumption that they had named did not hold.
     pub previews_excused: u64,
+    /// Manifests that were applied with success, and changed something.
+    pub manifests: u64,
+    /// Renames that the cluster has accepted.
+    pub renames: u64,
+    /// Times that a status has advised to wait, and the problem has ended in time.
+    pub waits: u64,
+    /// First remedies of a status that an operator has followed.
+    pub first_remedies: u64,
     /// Files of logs and journals that were flipped, cut or deleted.
     pub damaged_files: u64,
     /// Times that a clock was set wrong.

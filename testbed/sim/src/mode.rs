@@ -15,6 +15,10 @@ pub enum Mode {
     Founding,
     /// A cluster whose operator compares previews with what happens.
     Previews,
+    /// A cluster that a pipeline changes with manifests.
+    Manifests,
+    /// As `Mixed`, but the faults are brief, and each run tests the advice of `status` afterwards.
+    Advice,
     /// A cluster in which files are damaged and clocks are wrong, beside the seed's other faults.
     Worn,
     /// As `Mixed`, and machines are half broken in every run.
@@ -85,9 +89,9 @@ impl Mode {
             Self::Cluster(setup) => Some(setup),
             Self::Mixed => Some(Setup::of_seed(seed)),
             Self::Founding => None,
-            Self::Previews => Some(Setup::default()),
+            Self::Previews | Self::Manifests => Some(Setup::default()),
             Self::Worn => Some(Setup::worn(seed)),
-            Self::Grey | Self::Hostile => Some(Setup::harmful(seed)),
+            Self::Grey | Self::Hostile | Self::Advice => Some(Setup::harmful(seed)),
         }
     }
 
@@ -100,7 +104,10 @@ impl Mode {
     pub(super) fn has_scripts(self) -> bool {
         !matches!(
             self,
-            Self::Founding | Self::Previews | Self::Cluster(Setup { size: Size::Huge, .. })
+            Self::Founding
+                | Self::Previews
+                | Self::Manifests
+                | Self::Cluster(Setup { size: Size::Huge, .. })
         )
     }
 
@@ -111,6 +118,8 @@ impl Mode {
             Self::Mixed => return " --mixed".to_owned(),
             Self::Founding => return " --founding".to_owned(),
             Self::Previews => return " --previews".to_owned(),
+            Self::Manifests => return " --manifests".to_owned(),
+            Self::Advice => return " --advice".to_owned(),
             Self::Worn => return " --worn".to_owned(),
             Self::Grey => return " --grey".to_owned(),
             Self::Hostile => return " --hostile".to_owned(),

@@ -146,7 +146,11 @@ pub(super) const OPERATIONS: &[Operation] = &[
             w.after(wait, Event::Restart(machine));
         }
     }),
+    operation("rename a resource", 6, World::rename_some_resource),
 ];
+
+/// The place of the rename in [`OPERATIONS`]. Other dice decide whether a run has it.
+pub(super) const RENAME: usize = OPERATIONS.len() - 1;
 
 /// Something that an operator wants.
 #[derive(Clone, Debug)]
@@ -253,6 +257,11 @@ impl World {
             self.after(AGAIN_US, Event::ClientAgain(number));
             return;
         }
+        // An operator does not overwrite the configuration before the answer to a rename.
+        let is_whole = matches!(change.command, Command::ReplaceConfig { expected: None, .. });
+        if is_whole && self.awaits(|it| matches!(it, Command::Rename { .. })) {
+            return self.after(AGAIN_US, Event::ClientAgain(number));
+        }
         if let Err(early) = self.permits(machine, &change.command) {
             note!(self, "controller {} says: {early}", machine + 1);
             self.client.changes.remove(&number);
@@ -354,9 +363,22 @@ impl World {
     /// Whether `cluster join` still waits for a machine's admission. The machine has no certificate until then.
     pub(super) fn awaits_admission(&self, machine: MachineId) -> bool {
         let name = &self.machines[machine].name;
-        let awaited = self.client.changes.values().filter(|change| self.now <= change.until_us);
-        let mut commands = awaited.map(|change| &change.command);
-        commands.any(|command| matches!(command, Command::AdmitNode { node, .. } if node == name))
+        self.awaits(|command| matches!(command, Command::AdmitNode { node, .. } if node == name))
+    }
+
+    /// Whether an operator still waits for the answer to such a command.
+    pub(super) fn awaits(&self, is_meant: impl Fn(&Command) -> bool) -> bool {
+        let mut all = self.client.changes.values();
+        all.any(|change| self.now <= change.until_us && is_meant(&change.command))
+    }
+
+    /// The whole configurations that operators have yet to send.
+    pub(super) fn unsent_configurations(&mut self) -> impl Iterator<Item = &mut Vec<u8>> {
+        let unsent = self.client.changes.values_mut().filter(|change| change.asked.is_none());
+        unsent.filter_map(|change| match &mut change.command {
+            Command::ReplaceConfig { expected: None, cib } => Some(cib),
+            _ => None,
+        })
     }
 
     /// Asks another controller if the one that was asked has ended, as an executor does for its agents.
@@ -429,7 +451,7 @@ impl World {
         self.machines[machine].name.clone()
     }
 
-    fn some_resource(&mut self) -> Option<String> {
+    pub(super) fn some_resource(&mut self) -> Option<String> {
         if let Some(at) = self.aimed_resource() {
             return Some(self.configuration.resources[at].id.clone());
         }

@@ -4,7 +4,7 @@
 //! has to have named an assumption that did not hold.
 
 mod operator;
-mod reading;
+pub(super) mod reading;
 #[cfg(test)]
 mod tests;
 mod troubles;
@@ -110,7 +110,7 @@ fn compare(world: &mut World) -> Result<(), Finding> {
 
 /// The assumption of a preview that explains why it has not come true. `shown` and `real` are the places before the
 /// operation, by the status and in truth.
-fn broken_assumption<'p>(
+pub(super) fn broken_assumption<'p>(
     preview: &'p Preview,
     [shown, real]: [&Places; 2],
     [promised, end]: [&Places; 2],
@@ -171,7 +171,7 @@ fn check_release(world: &mut World, preview: &Preview) -> Result<(), Finding> {
 }
 
 /// The leader's state.
-fn cluster(world: &World) -> Option<&Cluster> {
+pub(super) fn cluster(world: &World) -> Option<&Cluster> {
     Some(world.machines[world.leader()?].controller.as_ref()?.core.cluster())
 }
 
@@ -188,7 +188,7 @@ fn wait_for(world: &mut World, mut holds: impl FnMut(&World) -> bool) -> Result<
 }
 
 /// Runs until the cluster has settled. Returns the services that have lost one of these places on the way.
-fn settle(world: &mut World, before: &Places) -> Result<BTreeSet<String>, Finding> {
+pub(super) fn settle(world: &mut World, before: &Places) -> Result<BTreeSet<String>, Finding> {
     let (mut interrupted, mut changed_us, mut seen) = (BTreeSet::new(), world.now, None);
     wait_for(world, |world| {
         let is_change = |task: &str, interval_ms| task != "fence" && interval_ms == 0;

@@ -6,7 +6,7 @@ use lockstep_model::controller::Patience;
 
 use super::faults::FAULTS;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
-use super::operations::OPERATIONS;
+use super::operations::{OPERATIONS, RENAME};
 use super::script::Choices;
 
 /// Kinds of runs.
@@ -176,7 +176,7 @@ impl Scenario {
         let faults: Vec<usize> =
             candidates.iter().copied().filter(|_| random.per_mille(600)).collect();
         let operations: Vec<usize> =
-            (0..OPERATIONS.len()).filter(|_| !quiet && random.per_mille(700)).collect();
+            (0..RENAME).filter(|_| !quiet && random.per_mille(700)).collect();
         let large = profile == Profile::Large;
         Self {
             profile,

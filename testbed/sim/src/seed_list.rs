@@ -47,9 +47,17 @@ fn lines(text: &str) -> impl Iterator<Item = &str> {
 
 fn mode_without_flag(line: &str) -> Option<Mode> {
     let option = line.split_whitespace().nth(1)?;
-    [Mode::Mixed, Mode::Previews, Mode::Worn, Mode::Grey, Mode::Hostile]
-        .into_iter()
-        .find(|mode| mode.options().trim() == option)
+    [
+        Mode::Mixed,
+        Mode::Previews,
+        Mode::Manifests,
+        Mode::Advice,
+        Mode::Worn,
+        Mode::Grey,
+        Mode::Hostile,
+    ]
+    .into_iter()
+    .find(|mode| mode.options().trim() == option)
 }
 
 fn read_line(line: &str) -> Result<SimSettings, String> {

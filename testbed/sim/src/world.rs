@@ -34,6 +34,7 @@ use super::network::{Link, LinkId, Network};
 use super::operations::Client;
 use super::overtaken::Overtaking;
 use super::policy::SharedPlans;
+use super::renames::{self, Aliases};
 use super::runbooks::Runbooks;
 use super::scenario::{Profile, Scenario};
 use super::script::{Choices, Source};
@@ -145,6 +146,7 @@ pub(super) struct World {
     pub(super) plans: Option<SharedPlans>,
     pub(super) situations: Situations,
     pub(super) configuration: Configuration,
+    pub(super) aliases: Aliases,
     /// Whether the agents of promotable clones give one node a higher score.
     pub(super) agents_have_favourites: bool,
     /// Whether they set their scores in probes, too. Not every agent does.
@@ -190,6 +192,7 @@ impl World {
             .then(|| SharedDisks::new(seed, &mut scenario, &mut choices));
         let harmless = (setup.faults == Faults::Harmless)
             .then(|| Harmless::new(simulation, setup.fencing, &mut scenario, &mut choices));
+        renames::allow(simulation, &mut scenario);
         scenario.choose(setup, &mut choices);
         // A watchdog resets a machine whose controller is too old to start.
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
@@ -251,6 +254,7 @@ impl World {
             scenario,
             machines,
             configuration,
+            aliases: Aliases::default(),
             agents_have_favourites: true,
             probes_set_scores,
             checks,

@@ -29,13 +29,15 @@ pub(super) enum Damage {
     /// The disk of this machine's controller is full.
     FullDisk(MachineId),
     Grey(Grey),
+    /// The cluster is in maintenance, and Lockstep is stopped on a sound machine.
+    Maintenance,
 }
 
 impl Damage {
     /// Whether it only concerns the first `machines`.
     fn is_among(self, machines: usize) -> bool {
         match self {
-            Self::Devices => true,
+            Self::Devices | Self::Maintenance => true,
             Self::Plug(at) | Self::Programs(at) | Self::Watchdog(at) | Self::FullDisk(at) => {
                 at < machines
             }
@@ -47,7 +49,11 @@ impl Damage {
     pub(super) fn victim(self) -> Option<MachineId> {
         match self {
             Self::Plug(machine) | Self::Watchdog(machine) => Some(machine),
-            Self::Devices | Self::Programs(_) | Self::FullDisk(_) | Self::Grey(_) => None,
+            Self::Devices
+            | Self::Programs(_)
+            | Self::FullDisk(_)
+            | Self::Grey(_)
+            | Self::Maintenance => None,
         }
     }
 }
@@ -61,12 +67,14 @@ impl World {
     pub(super) fn do_damage(&mut self) -> u64 {
         let (machine, controller) =
             (self.any_in_service(), self.any_controller().unwrap_or_default());
+        let may_stop_machine = self.aftermath.as_ref().is_some_and(|it| it.may_stop_machine);
         let damage = match self.aftermath_draws(9) {
             0 if self.has_fence_devices() => Some(Damage::Devices),
             1 if self.has_fence_devices() => Some(Damage::Plug(machine)),
             0 | 1 if self.configuration.watchdogs => Some(Damage::Watchdog(controller)),
             2 => Some(Damage::Programs(machine)),
             3 => Some(Damage::FullDisk(controller)),
+            4 if may_stop_machine && self.may_leave_services_behind() => Some(Damage::Maintenance),
             5.. if self.configuration.is_fenced() => {
                 Some(Damage::Grey(self.some_grey(self.scenario.voters)))
             }
@@ -92,6 +100,7 @@ impl World {
                 return NOTICE_US;
             }
             Some(Damage::FullDisk(machine)) => self.machines[machine].log_disk.set_room(Some(0)),
+            Some(Damage::Maintenance) => _ = self.set_maintenance(true),
             Some(Damage::Plug(_) | Damage::Programs(_)) | None => {}
         }
         SHORT_NOTICE_US
@@ -109,7 +118,7 @@ impl World {
                 &["repair the executor"]
             }
             Some(Damage::Grey(_)) => &["repair the network"],
-            None => &[],
+            Some(Damage::Maintenance) | None => &[],
         };
         let is_meant = words.iter().any(|word| advice.contains(word));
         if let Some(damage) =
@@ -195,6 +204,14 @@ impl World {
                 damaged == machine && !is_device && matches!(task, "start" | "migrate_from")
             }
             _ => false,
+        }
+    }
+
+    /// Whether the damage is a fault of a machine, or of a path to it.
+    pub(crate) fn is_machine_damaged(&self, machine: MachineId) -> bool {
+        match self.damage() {
+            Some(Damage::Grey(grey)) => grey.concerns(machine),
+            _ => self.has_full_disk(machine),
         }
     }
 

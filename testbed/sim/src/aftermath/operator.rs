@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lockstep_daemon::analysis::assessment::Assessment;
 use lockstep_daemon::analysis::problems::Problem;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
@@ -10,10 +11,11 @@ use lockstep_model::controller::{ByHand, Input};
 use lockstep_model::edit::{self, constrain, option};
 use lockstep_model::operation::{Operation, Scope};
 
-use super::super::check::STATUS_RULE;
+use super::super::check::{STATUS_RULE, says_to_wait};
 use super::super::grey::Grey;
+use super::super::runbooks::Unit;
 use super::super::world::{Event, MachineId, Phase, World, note};
-use super::Stage;
+use super::{Damage, Stage};
 
 /// Time between two looks at the status, in microseconds.
 const PAUSE_US: u64 = 3_000_000;
@@ -73,7 +75,7 @@ impl World {
         operator.next_us = now + PAUSE_US;
         let is_late = now > operator.until_us;
         let asked = self.any_controller();
-        let Some((asked, status)) =
+        let Some((asked, mut status)) =
             asked.and_then(|asked| Some((asked, self.whole_status(asked)?)))
         else {
             // The message with which a controller ends names its disk.
@@ -90,21 +92,23 @@ impl World {
         if let Some(id) = self.operator().and_then(|operator| operator.restarting.take()) {
             return self.begin(asked, &Operation::Start(id));
         }
-        let errors = status.problems.iter().filter(|problem| problem.severity == Severity::Error);
-        let errors = errors.map(|problem| {
-            format!("{} ({})", problem.text, problem.help.as_deref().unwrap_or_default())
-        });
-        let missing =
-            self.missing_services(&status).map(|service| format!("{service} does not run"));
-        let left: Vec<String> = errors.chain(missing).collect();
+        if let Some(usual) = self.aftermath.as_ref().and_then(|it| it.usual.as_ref()) {
+            status.problems.retain(|problem| !usual.problems.contains(&problem.text));
+        }
+        let left = self.left_to_repair(&status);
+        let first = status.problems.iter().find(|problem| problem.help.is_some()).cloned();
         if left.is_empty() {
             note!(self, "the remedies have helped");
             self.phase = Phase::Done;
         } else if is_late {
             self.violate(STATUS_RULE, format!("the remedies do not help: {}", left.join("; ")));
+        } else if let Some(problem) = first.as_ref().filter(|first| says_to_wait(first)) {
+            // Any other remedy would hide that the wait is in vain.
+            note!(self, "OPERATOR: {}: waits", problem.text);
         } else if let Some(problem) =
             self.operator().and_then(|operator| operator.choose(status.problems))
         {
+            self.note_remedy(&problem, first.as_ref() == Some(&problem));
             note!(
                 self,
                 "OPERATOR: {}: {}",
@@ -121,6 +125,22 @@ impl World {
                 None => self.type_command(asked, &problem),
             }
         }
+    }
+
+    fn left_to_repair(&self, status: &Assessment) -> Vec<String> {
+        let is_in_maintenance = self.damage() == Some(Damage::Maintenance);
+        let least = if is_in_maintenance { Severity::Warning } else { Severity::Error };
+        let problems = status.problems.iter().filter(|problem| {
+            problem.severity == Severity::Error
+                || problem.severity == least && problem.text.contains("in maintenance")
+        });
+        let problems = problems.map(|problem| {
+            format!("{} ({})", problem.text, problem.help.as_deref().unwrap_or_default())
+        });
+        let usual = self.aftermath.as_ref().and_then(|it| it.usual.as_ref());
+        let missing = self.missing_services(status);
+        let missing = missing.filter(|id| usual.is_none_or(|usual| usual.roles.contains_key(id)));
+        problems.chain(missing.map(|service| format!("{service} does not run"))).collect()
     }
 
     /// Whether the advice is to confirm several machines, and Lockstep runs on none of them. Every other time, the
@@ -211,6 +231,9 @@ impl World {
         if self.machines[machine].controller.is_none() && has_bad_disk {
             // The start hangs or fails on that machine's disk, in front of the operator.
             self.repair("repair the storage");
+        }
+        if self.machines[machine].unit == Unit::Stopped && self.machines[machine].on {
+            return self.start_unit(machine);
         }
         (self.machines[machine].unplugged_until, self.machines[machine].left) = (0, false);
         self.after(1_000, Event::PowerOn(machine));

@@ -30,6 +30,7 @@ impl World {
         self.report_journals();
         self.check_returned();
         self.check_status();
+        self.check_first_remedy();
         self.check_idle();
         self.count_plans();
         match self.phase {

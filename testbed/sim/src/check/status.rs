@@ -54,7 +54,9 @@ impl World {
         self.checks.status.next_sample_us = self.now + SAMPLE_US * if is_large { 6 } else { 1 };
         let earlier = std::mem::take(&mut self.checks.status.untruths);
         for machine in 0..self.scenario.controllers {
-            let Some(status) = self.current_status(machine) else { continue };
+            let status = self.current_status(machine);
+            self.check_advice_to_wait(machine, status.as_ref());
+            let Some(status) = status else { continue };
             for untruth in self.untruths(machine, &status) {
                 let key = (machine, untruth);
                 let since_us = earlier.get(&key).copied().unwrap_or(self.now);

@@ -8,9 +8,9 @@ use lockstep_model::cluster::view::{self, Role};
 use crate::world::{MachineId, ServiceRole, World};
 
 /// The role of each service on each node.
-pub(super) type Places = BTreeMap<(String, String), ServiceRole>;
+pub(crate) type Places = BTreeMap<(String, String), ServiceRole>;
 
-pub(super) fn places(world: &World) -> Places {
+pub(crate) fn places(world: &World) -> Places {
     let mut places = Places::new();
     for machine in &world.machines {
         for (name, role) in machine.services.iter().filter(|(name, _)| !name.starts_with("fence")) {
@@ -23,7 +23,7 @@ pub(super) fn places(world: &World) -> Places {
 }
 
 /// The services that work, according to the status of a controller.
-pub(super) fn shown_places(world: &World, machine: MachineId) -> Places {
+pub(crate) fn shown_places(world: &World, machine: MachineId) -> Places {
     let Some(controller) = &world.machines[machine].controller else { return Places::new() };
     let (resources, nodes) = view::present(controller.core.cluster().cib(), world.time_at(machine));
     let is_online = |name: &str| nodes.iter().any(|node| node.name == name && node.online);
@@ -42,7 +42,7 @@ pub(super) fn shown_places(world: &World, machine: MachineId) -> Places {
 }
 
 /// The places at which the same status shows a service as failed.
-pub(super) fn failed_places(world: &World, machine: MachineId) -> BTreeSet<(String, String)> {
+pub(crate) fn failed_places(world: &World, machine: MachineId) -> BTreeSet<(String, String)> {
     let controller = world.machines[machine].controller.iter();
     let resources = controller
         .flat_map(|it| view::resources_at(it.core.cluster().cib(), world.time_at(machine)));
@@ -54,7 +54,7 @@ pub(super) fn failed_places(world: &World, machine: MachineId) -> BTreeSet<(Stri
 }
 
 /// Reads a preview as an operator would.
-pub(super) fn promised(mut places: Places, preview: &Preview) -> Places {
+pub(crate) fn promised(mut places: Places, preview: &Preview) -> Places {
     for effect in &preview.effects {
         let mut role = None;
         let words = Vec::from_iter(effect.what.split([' ', ',']).filter(|word| !word.is_empty()));

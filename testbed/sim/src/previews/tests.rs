@@ -44,6 +44,14 @@ fn operations_on_sick_and_busy_clusters_end_as_their_previews_say() {
 
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
+fn edited_manifests_end_as_their_previews_say() {
+    let reports = Vec::from_iter((0..4).map(|seed| Simulation::new(seed, Mode::Manifests).run()));
+    assert!(reports.iter().all(|report| report.finding.is_none()));
+    assert!(reports.iter().any(|report| report.summary.renames > 0));
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
 fn changes_end_as_their_previews_say_and_can_be_reverted() {
     let operations = Vec::from_iter(OPERATIONS.iter().filter(|one| CHANGES.contains(&one.name)));
     let (mut effective, mut restless, mut wrong) = (0, 0, Vec::new());

@@ -63,7 +63,7 @@ impl World {
         self.after_step(DOWNTIME_US + MISSING_US, RunbookEvent::Start(machine));
     }
 
-    pub(super) fn stop_unit(&mut self, machine: MachineId) {
+    pub(crate) fn stop_unit(&mut self, machine: MachineId) {
         let state = &mut self.machines[machine];
         if state.unit == Unit::Running && state.controller.is_some() {
             state.unit = Unit::Stopping;
