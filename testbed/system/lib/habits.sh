@@ -47,6 +47,8 @@ use_the_old_tools() {
 reinstall_packages() {
     quietly on n1 sh -c 'apt-get install -qy --reinstall ./root/lockstep*.deb resource-agents-paf'
     quietly on n1 apt-get autoremove -qy -o APT::NeverAutoRemove::='^(lib|pacemaker)'
+    quietly on n1 apt-get purge -qy pacemaker
+    on n1 systemctl --quiet is-enabled lockstep || fail "the purge of Pacemaker has disabled Lockstep"
     # As a role does that was not told about Lockstep.
     refuses n1 'pgsqlms, the agent of db' apt-get install -qy pacemaker pacemaker-cli-utils
 }

@@ -9,6 +9,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
 use lockstep_model::cluster::status;
+use lockstep_model::cluster::view::left_behind;
 use lockstep_model::edit::place::Placed;
 use lockstep_model::edit::{self, constrain};
 
@@ -78,7 +79,7 @@ fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
 }
 
 /// Adds the step that has to come before the cluster manages these resources again. It would fence each node that has
-/// left with one of them running.
+/// left with one of them running, or has never joined.
 fn warn_of_fencing(
     seen: &Seen<'_>,
     problem: Problem,
@@ -88,7 +89,9 @@ fn warn_of_fencing(
     let hosts = resources.flat_map(|id| &state.resource_states[id].active_on);
     let hosts = BTreeSet::from_iter(hosts.map(|host| state.nodes[*host].name.clone()));
     let has_left = |node: &String| status::has_left_in_order(seen.cib, node);
-    let left = Vec::from_iter(hosts.into_iter().filter(has_left));
+    let mut left = BTreeSet::from_iter(hosts.into_iter().filter(has_left));
+    left.extend(left_behind::spared_by_maintenance(seen.cluster));
+    let left = Vec::from_iter(left);
     if left.is_empty() || !seen.cluster.config.options.fencing_enabled {
         return problem;
     }

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::config::Role;
+use lockstep_engine::Cluster;
+use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
@@ -49,6 +50,16 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
         running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })
     };
     departed.flat_map(of_node).collect()
+}
+
+/// The members whose fencing waits for the end of maintenance mode.
+pub fn spared_by_maintenance(cluster: &Cluster) -> Vec<String> {
+    let (state, options) = (&cluster.state, &cluster.config.options);
+    let is_due =
+        |id| options.maintenance_mode && options.fencing_enabled && state.node_states[id].unclean;
+    let nodes =
+        state.nodes.enumerate().filter(|(id, node)| node.kind == NodeKind::Cluster && is_due(*id));
+    nodes.map(|(_, node)| node.name.clone()).collect()
 }
 
 /// The instances that count as primaries, although they may be replicas.

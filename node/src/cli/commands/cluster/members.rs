@@ -226,7 +226,7 @@ pub(super) fn confirm_departure(
 }
 
 /// Describes the loss of the quorum that would follow if a voter left for good.
-fn danger_to_quorum(answer: &MembersAnswer, node: &str) -> Option<String> {
+pub(crate) fn danger_to_quorum(answer: &MembersAnswer, node: &str) -> Option<String> {
     let voters = answer.members.iter().filter(|it| ["leader", "voter"].contains(&it.role.as_str()));
     let (own, others): (Vec<_>, Vec<_>) = voters.partition(|it| it.node == node);
     let silent = others.iter().filter(|it| it.connected == Some(false));

@@ -5,18 +5,22 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use lockstep_base::exit::Exit;
+use lockstep_daemon::api::client::Client;
 use lockstep_daemon::host::config::Config;
 use lockstep_engine::parse::Document;
+use lockstep_engine::places;
 use lockstep_engine::schema::Version;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::older::to_older;
+use lockstep_model::edit::{self, option};
 
 use super::pacemaker::Pacemaker;
-use super::system::{System, hand_over, lockstep};
+use super::system::{MAINTENANCE, System, hand_over, lockstep};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
 use super::{Failure, Outcome, packages, step};
 use crate::cli::commands::cluster::members;
 use crate::cli::shared::arguments::ConfigFile;
+use crate::cli::shared::live::{Live, parse_cib};
 use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;
 
@@ -31,13 +35,17 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     })?;
     units::ensure_own_names()?;
     let live = lockstep()?;
+    if let Some(danger) = members::danger_to_quorum(&live.members()?, &config.node) {
+        return Err(Failure::new(Exit::NotSafe, danger));
+    }
     dry_run
         .stops_before("start Pacemaker, and end Lockstep here; services run on, in maintenance")?;
     step("Lockstep leaves all services as they are")?;
     live.maintain(true)?;
     let before = live.cib()?;
     if !units::is_active(PACEMAKER[1]) {
-        let cib = in_words_of(&pacemaker.saved()?, before.clone(), force)?;
+        let saved = pacemaker.saved()?;
+        let cib = in_words_of(&saved, with_departed_nodes(&live, &saved, before.clone())?, force)?;
         step("Pacemaker starts here, with the configuration as it is now")?;
         pacemaker.save(&cib)?;
     }
@@ -55,6 +63,31 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
     }
     units::end_overlap()?;
     output::print("When all machines are back:  lockstep migrate finish\n")
+}
+
+/// Adds the nodes that have already gone back, with their attributes. They have left Lockstep's configuration during
+/// this maintenance, so only the inputs of its plans still have them.
+fn with_departed_nodes(
+    live: &Live,
+    saved: &Document,
+    mut cib: Document,
+) -> Result<Document, Failure> {
+    let mut missing = status::node_names(saved);
+    missing.retain(|node| places::node(&cib, node).is_none());
+    let mut plans =
+        Vec::from_iter(live.ask(Client::brief_history)?.iter().map(|plan| plan.transition));
+    plans.sort_unstable();
+    while let Some(plan) = plans.pop().filter(|_| !missing.is_empty()) {
+        let earlier = parse_cib(&live.ask(|client| client.plan_input(plan))?)?;
+        let is_in_maintenance = option::all(&earlier).contains(&(MAINTENANCE, "true"));
+        let Some(nodes) = edit::section(&cib, "nodes").filter(|_| is_in_maintenance) else { break };
+        missing.retain(|node| {
+            places::node(&earlier, node)
+                .map(|entry| cib.copy_from(&earlier, entry, nodes))
+                .is_none()
+        });
+    }
+    Ok(cib)
 }
 
 /// The configuration as the Pacemaker that has `saved` another one can read it, and newer than

@@ -3,6 +3,7 @@
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::config::Timers;
 use lockstep_daemon::server::enrolment::Machine;
+use lockstep_engine::parse::Document;
 use lockstep_model::edit::option;
 
 use super::pacemaker::{Here, Pacemaker};
@@ -11,6 +12,7 @@ use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER}
 use super::{Failure, Outcome, adoption, is_ours, review, step};
 use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
 use crate::cli::commands::cluster::platform::Platform;
+use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::review::DryRun;
@@ -28,6 +30,9 @@ pub(super) fn check() -> Outcome {
 }
 
 pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
+    if was_interrupted() {
+        return resume(dry_run);
+    }
     let pacemaker = Pacemaker::running()?;
     review::look_at(&pacemaker.cib()?, force)?;
     dry_run.stops_before(
@@ -63,6 +68,9 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
 }
 
 pub(super) fn join(token: &str, dry_run: DryRun) -> Outcome {
+    if was_interrupted() {
+        return resume(dry_run);
+    }
     let pacemaker = Pacemaker::running()?;
     if !option::all(&pacemaker.cib()?).contains(&(MAINTENANCE, "true")) {
         let message =
@@ -89,10 +97,25 @@ fn change_over(pacemaker: &Pacemaker, live: &Live, node: &str) -> Outcome {
     step("Lockstep finds what runs here")?;
     let before = pacemaker.cib()?;
     hand_over(&before, live, node)?;
-    step("Pacemaker and Corosync end here; services run on")?;
     Orders::here()?.keep()?;
+    end_pacemaker(&before, node)
+}
+
+fn end_pacemaker(cib: &Document, node: &str) -> Outcome {
+    step("Pacemaker and Corosync end here; services run on")?;
     units::stop(&PACEMAKER)?;
-    units::end_overlap()?;
     units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)?;
-    adoption::adopt(&before, node)
+    adoption::adopt(cib, node)?;
+    units::end_overlap()
+}
+
+/// Whether an earlier command has ended between the stop of Pacemaker and its own last step.
+fn was_interrupted() -> bool {
+    is_ours() && units::is_overlapping() && !PACEMAKER.into_iter().all(units::is_active)
+}
+
+fn resume(dry_run: DryRun) -> Outcome {
+    dry_run.stops_before("complete the migration of this machine; services run on")?;
+    units::start(&[LOCKSTEP])?;
+    end_pacemaker(&lockstep()?.cib()?, &ConfigFile::default().read()?.node)
 }

@@ -8,6 +8,7 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::host::agent::TOOLS;
 use lockstep_daemon::server::daemon::copies::TOOLS_FOLDER;
 use lockstep_engine::action::Task;
+use lockstep_engine::config::NodeKind;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
 use lockstep_engine::{Cluster, Input, plan};
@@ -59,6 +60,9 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
     }
     let mut harm: Vec<String> = admitted.harmful.iter().map(ToString::to_string).collect();
     harm.extend(immovable(cib));
+    harm.extend(absent(cib).into_iter().map(|node| {
+        format!("{node} is offline, and its Pacemaker could later fence the migrated nodes: start or remove it")
+    }));
     if harm.is_empty() || force {
         Ok(())
     } else {
@@ -67,6 +71,14 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
             format!("services would not run on undisturbed:\n  {}", harm.join("\n  ")),
         ))
     }
+}
+
+/// The members that would not learn of the maintenance.
+fn absent(cib: &Document) -> Vec<String> {
+    let Ok(Cluster { state, .. }) = Cluster::read(cib, Live::now()) else { return Vec::new() };
+    let offline = state.nodes.enumerate().filter(|(id, _)| !state.node_states[*id].online);
+    let members = offline.filter(|(_, node)| node.kind == NodeKind::Cluster);
+    members.map(|(_, node)| node.name.clone()).collect()
 }
 
 /// What cannot change its cluster while it runs.

@@ -70,6 +70,10 @@ pub(super) fn begin_overlap() -> Outcome {
         .map_err(|error| Failure::new(Exit::Io, format!("{MIGRATION}: {error}")))
 }
 
+pub(super) fn is_overlapping() -> bool {
+    Path::new(MIGRATION).exists()
+}
+
 pub(super) fn end_overlap() -> Outcome {
     fs::remove_file(MIGRATION)
         .map_err(|error| Failure::new(Exit::Io, format!("{MIGRATION}: {error}")))

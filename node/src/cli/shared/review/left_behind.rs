@@ -1,13 +1,36 @@
 //! Warns of a change that concerns a service on a node that is shut down, or has no connection.
 
+use lockstep_base::text::listed;
+use lockstep_engine::Cluster;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status::has_left_in_order;
 use lockstep_model::cluster::view::left_behind::{self, Fate, LeftBehind};
+use lockstep_model::edit::{is_true, option};
 
 use crate::cli::shared::live::Live;
 
-/// One line for each such service whose fate changes.
 pub(super) fn danger(cib: &Document, changed: &Document) -> Option<String> {
+    let dangers = to_services(cib, changed).into_iter().chain(to_nodes(cib, changed));
+    dangers.reduce(|all, next| format!("{all}\n{next}"))
+}
+
+/// Names the nodes that the end of maintenance mode would get fenced.
+fn to_nodes(cib: &Document, changed: &Document) -> Option<String> {
+    let is_set = |cib| {
+        option::all(cib).iter().any(|(name, value)| *name == "maintenance-mode" && is_true(value))
+    };
+    let cluster = (is_set(cib) && !is_set(changed)).then(|| Cluster::read(cib, Live::now()))?;
+    let nodes = left_behind::spared_by_maintenance(&cluster.ok()?);
+    (!nodes.is_empty()).then(|| {
+        format!(
+            "Lockstep does not answer on {}, which will be fenced. During a migration, use `lockstep migrate finish`",
+            listed(&nodes)
+        )
+    })
+}
+
+/// One line for each such service whose fate changes.
+fn to_services(cib: &Document, changed: &Document) -> Option<String> {
     let services = Some(left_behind::all(cib)).filter(|all| !all.is_empty())?;
     let [before, after] = [cib, changed].map(|cib| left_behind::fates(&services, cib, Live::now()));
     let changed = services.iter().zip(before?).zip(after?).filter(|((_, was), is)| was != is);
