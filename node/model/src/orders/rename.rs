@@ -27,7 +27,7 @@ impl Report {
         is_rename(self.key, &self.task)
     }
 
-    /// Makes it the result of a rename that nobody has ordered, so that only its sequence number counts.
+    /// Makes it the result of a rename that no leader has ordered, so that only its sequence number counts.
     pub(crate) fn void(&mut self) {
         self.key = OrderKey::unplanned(self.key.transition, [0; 4]);
         RENAME.clone_into(&mut self.task);
