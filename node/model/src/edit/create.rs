@@ -125,7 +125,7 @@ pub fn create(cib: &mut Document, new: &New<'_>) -> Result<String, CannotCreate>
     cib.set_attr(primitive, "type", &new.agent.kind);
     if !new.parameters.is_empty() {
         let set = cib.append(primitive, "instance_attributes");
-        let set_id = format!("{}-instance_attributes", new.id);
+        let set_id = new_id(cib, &format!("{}-instance_attributes", new.id));
         cib.set_attr(set, "id", &set_id);
         for (name, value) in new.parameters {
             let id = new_id(cib, &format!("{set_id}-{name}"));

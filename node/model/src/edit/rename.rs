@@ -20,6 +20,9 @@ pub type Names = BTreeMap<String, String>;
 const MOVES: [&str; 5] =
     ["cli-prefer-rule-", "cli-prefer-expr-", "cli-prefer-lifetime-end-", "cli-prefer-", "cli-ban-"];
 
+/// The ends of the transient attributes of the agent pgsql. Rules place addresses by them.
+const OF_PGSQL: [&str; 4] = ["-status", "-receiver-status", "-master-baseline", "-xlog-loc"];
+
 /// Why a resource cannot get a name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CannotRename {
@@ -67,7 +70,8 @@ pub(crate) fn agents_attribute(name: &str, [old, new]: [&str; 2]) -> Option<Stri
     if name.strip_prefix("master-") == Some(old) {
         return Some(format!("master-{new}"));
     }
-    let end = name.strip_prefix(old).filter(|end| AGENTS_SUFFIXES.contains(end))?;
+    let is_known = |end: &&str| AGENTS_SUFFIXES.contains(end) || OF_PGSQL.contains(end);
+    let end = name.strip_prefix(old).filter(is_known)?;
     Some(format!("{new}{end}"))
 }
 

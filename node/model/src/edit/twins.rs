@@ -1,6 +1,7 @@
 //! Finds twins: two resources that would own the same thing, such as one address or one database.
 //!
-//! The cluster takes twins for two services. The stop of one makes the other fail, and they may run on two nodes.
+//! The cluster takes twins for two services. The stop of one makes the other fail, and they may run on two nodes. The
+//! same holds for a moment if one takes over what the other gives up, because nothing orders their restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +9,7 @@ use lockstep_base::text::listed;
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::nvpairs::Pairs;
-use super::update;
+use super::{meta, update};
 use crate::edit;
 use crate::metadata::Metadata;
 use crate::orders::AgentName;
@@ -44,6 +45,7 @@ struct Owner<'c> {
     element: ElementId,
     agent: AgentName,
     parameters: Parameters<'c>,
+    is_disabled: bool,
 }
 
 /// The names of the parameters that an agent calls unique.
@@ -72,11 +74,22 @@ pub fn new_twins(
         for (thing, owner) in peers.iter().filter_map(|one| Some((one.thing(&unique)?, one))) {
             by_thing.entry(thing).or_default().push(owner);
         }
+        let given_up = BTreeMap::from_iter(peers.iter().filter_map(|one| {
+            let thing = former(one).filter(|it| !it.is_disabled)?.thing(&unique)?;
+            (one.thing(&unique).as_ref() != Some(&thing)).then_some((thing, one.id))
+        }));
         for (thing, owners) in &by_thing {
             let had_it = |one: &Owner<'_>| {
                 former(one).is_some_and(|it| it.thing(&unique).as_ref() == Some(thing))
             };
             let first = owners.iter().find(|one| had_it(one)).unwrap_or(&owners[0]);
+            if let Some(other) = given_up.get(thing).filter(|_| !had_it(first)) {
+                let text = format!(
+                    "{} would take over what {other} may still run with. Change or disable {other} first, in a step of its own.",
+                    first.id
+                );
+                twins.push(Twin { primitive: first.element, concerns_existing: true, text });
+            }
             for twin in owners.iter().filter(|one| one.id != first.id && !had_it(one)) {
                 twins.push(Twin {
                     primitive: twin.element,
@@ -114,6 +127,8 @@ fn owners(cib: &Document) -> impl Iterator<Item = Owner<'_>> {
         if around.clone().any(|e| cib.name(e) == "bundle") {
             return None;
         }
+        let role = around.clone().find_map(|e| meta::get(cib, e, "target-role"));
+        let is_disabled = role.is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
         let mut parameters = Parameters::new();
         if ["service", "systemd"].contains(&agent.class.as_str()) {
             agent.class = "systemd".to_owned();
@@ -126,7 +141,7 @@ fn owners(cib: &Document) -> impl Iterator<Item = Owner<'_>> {
                 parameters.extend(shared.filter_map(|e| Some(("id-ref", cib.attr(e, "id-ref")?))));
             }
         }
-        Some(Owner { id: cib.id(element)?, element, agent, parameters })
+        Some(Owner { id: cib.id(element)?, element, agent, parameters, is_disabled })
     })
 }
 
@@ -203,6 +218,17 @@ mod tests {
         }
         let spellings = [("systemd:nginx", ""), ("service:nginx.service", "")];
         assert_eq!(twins(&spellings[..1], &spellings), 1);
+    }
+
+    #[test]
+    fn a_thing_only_passes_to_another_resource_once_its_owner_is_disabled() {
+        let [one, two] = ["ip = 1", "ip = 2"].map(|parameters| ("ocf:x:IP", parameters));
+        assert_eq!(twins(&[one, two], &[two, one]), 2);
+        assert_eq!(twins(&[one], &[two, one]), 1);
+        let mut before = cib(&[one]);
+        let owner = edit::resource(&before, "a").unwrap();
+        meta::disable(&mut before, owner);
+        assert!(new_twins(Some(&before), &cib(&[two, one]), |_| Vec::new()).is_empty());
     }
 
     #[test]

@@ -169,8 +169,7 @@ impl Claims {
         plans: &Plans,
         nodes: &Nodes,
         node: &str,
-        target: Target,
-        report: Option<&str>,
+        (target, report): (Target, Option<&str>),
         phase: &Phase,
     ) {
         if !cib.has_claims() {

@@ -305,8 +305,7 @@ impl Migrations {
         cib: &Cib,
         plans: &Plans,
         nodes: &Nodes,
-        name: &str,
-        probes: &Probes,
+        (name, probes): (&str, &Probes),
         under_way: &[&GraphAction],
         now: Timestamp,
     ) -> Stage {

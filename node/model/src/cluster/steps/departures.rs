@@ -57,8 +57,7 @@ impl Cluster {
             &self.plans,
             &self.nodes,
             node,
-            target,
-            report,
+            (target, report),
             &phase,
         );
         if self.note_sender(node, report, news) {

@@ -76,8 +76,7 @@ impl Cluster {
                 &self.cib,
                 &self.plans,
                 &self.nodes,
-                &name,
-                &probes,
+                (&name, &probes),
                 &under_way,
                 now,
             ) {

@@ -153,6 +153,11 @@ impl Application<'_> {
         }
         let cib = self.live.cib()?;
         let (report, prepared) = self.prepare(&cib)?;
+        if let Some(it) =
+            prepared.as_ref().filter(|it| !it.names.is_empty() && !self.live.is_file())
+        {
+            rename::request(self.live, &it.names, None, None)?;
+        }
         let version = epoch(&cib);
         if self.arguments.json {
             report.print_json(prepared.is_some(), &version)?;

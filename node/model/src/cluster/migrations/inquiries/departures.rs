@@ -24,7 +24,7 @@ impl Migrations {
         graph: &Graph,
     ) -> bool {
         let mut leaving = departures(graph);
-        leaving.retain(|node| nodes.is_online(*node));
+        leaving.retain(|node| nodes.is_online(node));
         if leaving.is_empty() || !cib.inquires() {
             return false;
         }
