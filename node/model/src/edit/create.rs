@@ -8,7 +8,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
-use super::id::{as_id, new_id};
+use super::id::new_id;
 use super::{add_pair, is_same, meta, resource, section_or_new};
 use crate::metadata::{Action, Metadata};
 use crate::orders::AgentName;
@@ -268,7 +268,8 @@ pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
     let operations = cib.append(primitive, "operations");
     let mut add = |name: &str, interval: &str, action: Option<&Action>, role: Option<&str>| {
         let op = cib.append(operations, "op");
-        cib.set_attr(op, "id", &as_id(&format!("{}-{name}-interval-{interval}", new.id)));
+        let id = new_id(cib, &format!("{}-{name}-interval-{interval}", new.id));
+        cib.set_attr(op, "id", &id);
         cib.set_attr(op, "name", name);
         cib.set_attr(op, "interval", interval);
         if let Some(timeout) = action.and_then(|action| action.timeout.as_ref()) {
