@@ -69,6 +69,12 @@ impl World {
         self.checks.advice.waits.insert(machine, waits);
     }
 
+    /// The cluster is at rest, perhaps between two samples. A later wait with the same words is a new one.
+    pub(super) fn end_waits(&mut self) {
+        let ended = std::mem::take(&mut self.checks.advice.waits);
+        self.summary.waits += ended.values().map(|waits| waits.len() as u64).sum::<u64>();
+    }
+
     /// An operator is about to follow a remedy. What happens from now on is no longer due to an earlier one.
     pub(crate) fn note_remedy(&mut self, problem: &Problem, is_first: bool) {
         self.summary.first_remedies += u64::from(is_first);

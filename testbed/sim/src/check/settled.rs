@@ -71,6 +71,7 @@ impl World {
                 } else if !self.begin_last_rollout() && self.follow_late_plan() {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
+                    self.end_waits();
                     self.check_end();
                     if !self.has_no_rest() {
                         self.begin_aftermath();
