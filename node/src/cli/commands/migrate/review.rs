@@ -11,6 +11,7 @@ use lockstep_engine::action::Task;
 use lockstep_engine::config::NodeKind;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
+use lockstep_engine::state::NodeState;
 use lockstep_engine::{Cluster, Input, plan};
 use lockstep_model::cluster::plans::policy::{Policy, Reached};
 use lockstep_model::cluster::view::{self, Role};
@@ -76,9 +77,14 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
 /// The members that would not learn of the maintenance.
 fn absent(cib: &Document) -> Vec<String> {
     let Ok(Cluster { state, .. }) = Cluster::read(cib, Live::now()) else { return Vec::new() };
-    let offline = state.nodes.enumerate().filter(|(id, _)| !state.node_states[*id].online);
+    let offline = state.nodes.enumerate().filter(|(id, _)| is_away(&state.node_states[*id]));
     let members = offline.filter(|(_, node)| node.kind == NodeKind::Cluster);
     members.map(|(_, node)| node.name.clone()).collect()
+}
+
+/// A node on which only Corosync runs counts as online, and is pending.
+fn is_away(node: &NodeState) -> bool {
+    !node.online || node.pending || node.unclean
 }
 
 /// What cannot change its cluster while it runs.
@@ -156,10 +162,7 @@ pub(super) fn consequences(cib: &Document) -> Result<Vec<String>, Failure> {
     let broken = |error: &dyn std::fmt::Display| Failure::new(Exit::Config, error);
     let cluster = Cluster::read(cib, now).map_err(|error| broken(&error))?;
     let state = &cluster.state;
-    let away = state.nodes_by_name.iter().filter(|node| {
-        let state = &state.node_states[**node];
-        !state.online || state.pending || state.unclean
-    });
+    let away = state.nodes_by_name.iter().filter(|node| is_away(&state.node_states[**node]));
     let away = away.map(|node| format!("{} is not there (yet)", state.nodes[*node].name));
     let mut follows: Vec<String> = away.collect();
     let mut cib = cib.clone();
