@@ -145,7 +145,7 @@ pub(super) const TABLE: &[(&str, Answer, &str)] = &[
     ("config undo …", Suggest, "config revert"),
     ("config rollback …", Suggest, "config revert"),
     ("history changes …", Run, "config history …"),
-    ("events …", Suggest, "history"),
+    ("events …", Suggest, "history list"),
     ("configure show …", Run, "config show …"),
     ("configure edit …", Run, "config edit …"),
     ("configure verify …", Run, "config verify …"),

@@ -9,12 +9,21 @@ use crate::orders::ConnectionId;
 impl Sim {
     /// Starts or restarts the executor of a node, and connects it to all controllers.
     pub fn boot(&mut self, node: &str, incarnation: u64) {
+        self.start_in_boot(node, incarnation, incarnation);
+    }
+
+    /// Restarts an executor that has named its tenure, without a boot of its machine.
+    pub fn restart_executor(&mut self, node: &str, incarnation: u64) {
+        self.start_in_boot(node, incarnation, 0);
+    }
+
+    fn start_in_boot(&mut self, node: &str, incarnation: u64, boot: u64) {
         let earlier = self.links.iter().filter(|(_, (_, n))| n == node);
         let earlier: Vec<_> = earlier.map(|(id, (at, _))| (*id, *at)).collect();
         let tenancy = self.nodes.get(node).and_then(|old| old.executor.tenancy().cloned());
         let executor = self.start_executor(node, incarnation);
         if tenancy.is_some() {
-            executor.take_up(tenancy, Host { machine: 0, boot: incarnation });
+            executor.take_up(tenancy, Host { machine: 0, boot });
         }
         (0..self.members.len()).for_each(|controller| self.connect(controller, node));
         // The end of the earlier process is only noticed now.

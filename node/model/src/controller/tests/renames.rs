@@ -26,6 +26,7 @@ fn running() -> Sim {
         sim.boot(node, 1);
     }
     sim.upgrade();
+    sim.name_tenure("n1");
     settle(&mut sim);
     assert_eq!(places(&sim), ["db on n1"]);
     sim
@@ -84,12 +85,12 @@ fn only_the_monitor_begins_again_and_the_failures_move_along() {
 
     // A restarted executor would report a service that it still holds as db, and that would be stopped.
     sim.disconnect(|_, node| node == "n1");
-    sim.boot("n1", 2);
+    sim.restart_executor("n1", 2);
     settle(&mut sim);
     assert_eq!(actions(&sim, since), ["pg_monitor_1000"; 2]);
     assert_eq!(places(&sim), ["pg on n1"]);
     sim.assert_equal_states();
-    assert_eq!(sim.replay_log().cluster().snapshot(), sim.leading().cluster().snapshot());
+    assert_eq!(sim.replay_log().cluster().cib().to_xml(), sim.leading().cluster().cib().to_xml());
 }
 
 #[test]
@@ -101,7 +102,7 @@ fn an_executor_that_misses_the_rename_follows_after_its_restart() {
     let cluster = sim.leading().cluster();
     let restored = Cluster::restore("test", &cluster.snapshot(), Arc::new(Engine)).unwrap();
     assert!(restored.nodes.has_open_rename("n1"));
-    sim.boot("n1", 2);
+    sim.restart_executor("n1", 2);
     settle(&mut sim);
     assert_eq!(actions(&sim, since), ["pg_monitor_1000"]);
     assert_eq!(places(&sim), ["pg on n1"]);
