@@ -98,6 +98,7 @@ const CHANGES: &[&str] = &[
     "lockstep resource manage db",
     "lockstep resource move db n1",
     "lockstep resource refresh",
+    "lockstep resource rename db pg",
     "lockstep resource restart db",
     "lockstep resource unmanage db",
     "lockstep resource update off --option target-role=Stopped",
