@@ -139,20 +139,27 @@ pub(super) fn awaited(
     let mut affects = Vec::from_iter(there);
     let severity =
         if affects.is_empty() && starting.is_empty() { Severity::Warning } else { Severity::Error };
-    let mut cause = format!(
-        "its executor does not answer, and nothing is started until it does, or counts as lost in {left_s} s"
-    );
+    let end = match left_s {
+        0 => "a majority of the controllers has recorded its loss".to_owned(),
+        _ => format!("counts as lost in {left_s} s"),
+    };
+    let mut cause =
+        format!("its executor does not answer, and nothing is started until it does, or {end}");
     // An operator who reads "down" may start the service by hand.
     if voters.answers(node) {
         cause.push_str(". Its machine is on, so its services probably still run");
         affects.clear();
     }
     affects.extend_from_slice(starting);
-    let problem = Problem::new(severity, format!("The cluster waits for {node}"))
-        .because(&cause)
-        .at(node)
-        .advised("wait: the cluster then continues by itself");
-    Problem { affects, ..problem }
+    let problem =
+        Problem::new(severity, format!("The cluster waits for {node}")).because(&cause).at(node);
+    let problem = Problem { affects, ..problem };
+    // Once the time is over, it depends on the other controllers.
+    if left_s == 0 {
+        problem
+    } else {
+        problem.advised("wait: the cluster then continues by itself")
+    }
 }
 
 pub(super) fn keeps_ending(node: &str) -> Problem {
