@@ -314,7 +314,21 @@ impl Check {
     }
 }
 
+impl Report {
+    /// Drops the findings by which a service would not start, now that it has. Returns whether there were any.
+    pub fn disprove(&mut self, resource: String) -> bool {
+        let (subject, before) = (Subject::Service { resource }, self.findings.len());
+        self.findings
+            .retain(|finding| finding.subject != subject || !finding.verdict.prevents_start());
+        self.findings.len() < before
+    }
+}
+
 impl Verdict {
+    fn prevents_start(&self) -> bool {
+        matches!(self, Self::Fails { .. } | Self::Invalid { .. } | Self::NoAgent { .. })
+    }
+
     /// Whether an operator has to do something.
     pub fn is_defect(&self) -> bool {
         !matches!(
@@ -330,7 +344,7 @@ fn as_sent(cib: &Document) -> impl Iterator<Item = (&str, Report)> {
         .filter_map(|(node, text)| Some((node, serde_json::from_str(text).ok()?)))
 }
 
-/// The reports of all nodes. A failed validation becomes a failure if the service runs on a node that does not share it,
+/// The reports of all nodes. A failed validation becomes a failure if the service runs on a node that has found it valid,
 /// and otherwise counts as not checked. A guest that one hypervisor calls off and another one on is out of the first
 /// one's reach.
 pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
@@ -341,10 +355,11 @@ pub fn reports(cib: &Document) -> BTreeMap<&str, Report> {
         let named = resources.iter().filter(|one| one.id == base_name(resource));
         let hosts = named.flat_map(|one| &one.active).filter(|active| !active.failed);
         let mut of_hosts = hosts.filter_map(|active| sent.get(active.node.as_str()));
-        let is_shared = |other: &Finding| {
-            other.subject == finding.subject && matches!(other.verdict, Verdict::Invalid { .. })
+        let proves_nothing = |other: &Finding| {
+            other.subject == finding.subject
+                && matches!(other.verdict, Verdict::Invalid { .. } | Verdict::Unchecked { .. })
         };
-        of_hosts.any(|report| !report.findings.iter().any(is_shared))
+        of_hosts.any(|report| !report.findings.iter().any(proves_nothing))
     };
     let is_on_another_host = |finding: &Finding| {
         let Subject::Device { device, target } = &finding.subject else { return false };

@@ -253,6 +253,11 @@ impl Executor {
         self.connections.insert(connection);
     }
 
+    /// Whether an order has started or found a resource here, and neither a stop nor a boot has ended it.
+    pub fn may_run(&self, resource: &str) -> bool {
+        self.holdings.runs(resource)
+    }
+
     /// Whether the end of this process would interrupt an order that does more than look at a service.
     pub fn is_at_work(&self) -> bool {
         let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);

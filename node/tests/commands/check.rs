@@ -51,6 +51,12 @@ fn a_defect_of_the_standby_machine_is_a_warning_until_it_is_fixed_and_moves_noth
     std::fs::remove_file(defect("n2")).unwrap();
     cluster.ends("lockstep check --node n2", 0, "survives the loss of any one machine");
     cluster.ends("lockstep check --node n9", 105, "no online node 'n9'");
+
+    // A start disproves the finding, without another check.
+    std::fs::write(defect("n2"), "").unwrap();
+    cluster.ends("lockstep check", 1, "db would not start on n2");
+    cluster.ok("lockstep resource move db n2 --force --wait");
+    cluster.until("! lockstep status | grep 'would not start'");
 }
 
 #[test]

@@ -28,11 +28,15 @@ lockstep status
 await have_ended n2 "$(await monitors_on n2 | paste -sd,)"
 lockstep resource move app --force --wait
 runs_on app n3 || fail "app was sent to $(hosts_of app)"
+on n3 pkill -KILL -f 'guest=db,'
+await has_booted_again db
+! says n2 'timed out' lockstep resource log db || fail "the recovery of db has waited for n2"
 on n2 systemctl kill --signal CONT --kill-whom main libvirtd
 await is_quiet_about 'hypervisor of n2'
 lockstep resource clear app --wait
+lockstep resource cleanup db --wait
 arrange app n1
-booted
+booted db
 
 say "a host cannot read the definitions"
 on n2 mount -t tmpfs tmpfs /srv/vm

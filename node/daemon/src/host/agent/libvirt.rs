@@ -13,8 +13,7 @@ use futures_util::future::join_all;
 use lockstep_model::checks::{Check, Verdict};
 use lockstep_model::orders::{Operation, ResultCode};
 
-use self::hypervisor::VirshError;
-pub(crate) use self::hypervisor::{GuestState, Hypervisor};
+pub(crate) use self::hypervisor::{GuestState, Hypervisor, VirshError};
 
 pub(crate) const VIRSH: &str = "virsh";
 

@@ -151,6 +151,7 @@ impl Checker {
         let mut schedule = Schedule::new(Instant::now());
         let mut leftovers = self.runner.leftovers.subscribe();
         let mut disk = self.disk.subscribe();
+        let mut started = self.runner.started.subscribe();
         loop {
             let checked = self.checked.borrow().clone();
             let is_due = tokio::select! {
@@ -159,6 +160,10 @@ impl Checker {
                 () = check_again.notified() => true,
                 () = watch_keys(self.keys.as_ref(), &mut self.lost_keys) => true,
                 _ = disk.changed() => true,
+                Ok(resource) = started.recv() => {
+                    self.checked.send_if_modified(|it| it.as_mut().is_some_and(|it| it.disprove(resource)));
+                    continue;
+                }
                 () = units::watch(&self.runner.agents, &mut self.other_manager, checked.as_ref()) => true,
             };
             if is_due {

@@ -63,6 +63,8 @@ pub(super) struct GuestRun {
     guests: Guests,
     operation: Operation,
     hypervisor: Hypervisor,
+    /// Whether an order may have started the guest here since its last stop.
+    is_held: bool,
     /// Makes the guest's monitor due.
     hasten: Box<dyn Fn() + Send + Sync>,
 }
@@ -76,6 +78,7 @@ impl Guests {
     pub(super) fn run_of(
         &self,
         operation: &Operation,
+        is_held: bool,
         hasten: impl Fn() + Send + Sync + 'static,
     ) -> Option<GuestRun> {
         // A hypervisor that uses up a monitor's timeout has to be noticed within that time.
@@ -89,6 +92,7 @@ impl Guests {
             guests: self.clone(),
             operation: operation.clone(),
             hypervisor,
+            is_held,
             hasten: Box::new(hasten),
         })
     }
@@ -100,6 +104,13 @@ impl Guests {
 
     fn known(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Known {
+    fn is_silent(&mut self) -> bool {
+        while self.silence.try_join_next().is_some() {}
+        !self.silence.is_empty()
     }
 }
 

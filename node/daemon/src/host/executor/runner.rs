@@ -6,7 +6,7 @@ use lockstep_base::clock::Clock;
 use lockstep_base::process::Process;
 use lockstep_model::executor::{Input, Orphan, Record, RunId, StartRun};
 use lockstep_model::orders::{FENCE, Order, Status, Work};
-use tokio::sync::mpsc;
+use tokio::sync::{broadcast, mpsc};
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
@@ -16,7 +16,10 @@ use super::logins::Logins;
 use super::shell::Event;
 use super::survivors::Survivors;
 use super::turns::Turns;
-use crate::host::agent::{Agents, Operation, Outcome, Pending, Run};
+use crate::host::agent::{Agents, Operation, Outcome, Pending, ResultCode, Run};
+
+/// Number of starts that the checker may lag behind. It then only misses those that would end a finding early.
+pub(super) const STARTS_KEPT: usize = 256;
 
 #[derive(Clone)]
 pub(super) struct Runner {
@@ -26,6 +29,8 @@ pub(super) struct Runner {
     pub leftovers: Leftovers,
     pub logins: Logins,
     pub turns: Turns,
+    /// Names each resource whose start has succeeded.
+    pub started: broadcast::Sender<String>,
     pub events: mpsc::Sender<Event>,
 }
 
@@ -75,6 +80,9 @@ impl Runner {
                 tracing::debug!(key, code, ms, "repeated");
             } else {
                 tracing::info!(order, key, code, ms, reason = outcome.reason, "ended");
+            }
+            if task == "start" && outcome.code.effective() == ResultCode::OK {
+                let _ = runner.started.send(resource);
             }
             let _ = runner.events.send(Event::Input(Input::Ended { run, outcome })).await;
         });

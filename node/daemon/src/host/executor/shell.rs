@@ -16,7 +16,7 @@ use lockstep_model::checks::Demand;
 use lockstep_model::executor::{Effects, Executor, Identity, Input, RunId, StartRun};
 use lockstep_model::orders::tenure::{End, Reaction};
 use lockstep_model::orders::{ConnectionId, FromExecutor, Outcome};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
 use super::cancellation::Cancel;
 use super::certificates::{Certificates, Whereabouts};
@@ -30,7 +30,7 @@ use super::leftovers::Leftovers;
 use super::logins::Logins;
 use super::name_trials::NameTrials;
 use super::relay::Relay;
-use super::runner::{self, Runner};
+use super::runner::{self, Runner, STARTS_KEPT};
 use super::scrub::Scrub;
 use super::stall::Rounds;
 use super::store::Store;
@@ -420,6 +420,7 @@ impl Shell {
                 leftovers: Leftovers::default(),
                 logins: Logins::default(),
                 turns: Turns::default(),
+                started: broadcast::Sender::new(STARTS_KEPT),
                 events,
             },
             clock,
@@ -523,7 +524,8 @@ impl Shell {
     fn start(&mut self, start: StartRun) {
         self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
-        let guest = self.watcher.guest_run(&start.operation);
+        let is_held = self.core.may_run(&start.operation.resource);
+        let guest = self.watcher.guest_run(&start.operation, is_held);
         self.running.insert(start.run, self.runner.start(start, force, guest, self.clock.unix_s()));
     }
 

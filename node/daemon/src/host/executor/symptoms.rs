@@ -274,14 +274,14 @@ impl Watcher {
     }
 
     /// The run of a guest's operation, unless the agent's answer alone counts. Following a migration changes no answer.
-    pub(super) fn guest_run(&self, operation: &Operation) -> Option<GuestRun> {
+    pub(super) fn guest_run(&self, operation: &Operation, is_held: bool) -> Option<GuestRun> {
         let Operation { resource, agent, task, .. } = operation;
         let is_off = self.settings.borrow().get(base_name(resource)).is_some_and(|it| it.is_off);
         if !is_libvirt(agent) || self.agents.is_played(agent) || is_off && task != "migrate_to" {
             return None;
         }
         let on_end = self.on_end(resource);
-        self.guests.run_of(operation, move || on_end(Ending::Abrupt))
+        self.guests.run_of(operation, is_held, move || on_end(Ending::Abrupt))
     }
 
     pub(super) fn run_begins(&mut self, start: &StartRun) {

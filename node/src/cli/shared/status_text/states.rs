@@ -124,9 +124,11 @@ fn migration(resource: &ResourceStatus, status: &Status) -> Option<String> {
     let plan =
         plan::current(status).filter(|_| resource.parents.iter().all(|it| it.kind == "group"))?;
     let task = |action: &ActionStatus, wanted| task_of(&action.key, &resource.id) == Some(wanted);
-    let node = |wanted| {
-        let action = plan.actions.iter().find(|action| task(action, wanted));
-        action.filter(|action| action.progress != "failed")?.node.as_ref()
+    // A migration whose target is lost stands beside the one that will replace it.
+    let node = |wanted| match Vec::from_iter(plan.actions.iter().filter(|it| task(it, wanted)))[..]
+    {
+        [action] if action.progress != "failed" => action.node.as_ref(),
+        _ => None,
     };
     let (source, target) = (node("migrate_to")?, node("migrate_from")?);
     let is_part =

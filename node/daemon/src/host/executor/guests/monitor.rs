@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use lockstep_base::process::Process;
 use lockstep_model::checks::Verdict;
-use tokio::time::sleep;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
 
 use super::{Guest, GuestRun};
-use crate::host::agent::libvirt::GuestState;
+use crate::host::agent::libvirt::{self, GuestState, VirshError};
 use crate::host::agent::{Operation, Outcome, Pending, ResultCode, Status};
+use crate::host::executor::pid_files;
 use crate::host::executor::warnings::{Topic, Warning};
 
 /// Pause between two questions to a hypervisor that does not answer.
@@ -16,6 +19,9 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 impl GuestRun {
     pub(super) async fn monitor(&self, mut call: Pending<Outcome>) -> Outcome {
         let before = self.find().await;
+        if before.is_none() && self.is_absent_from_silent_host().await {
+            return Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
+        }
         let (outcome, silence) = tokio::select! {
             outcome = &mut call => (outcome, None),
             silence = self.until_silent(before.as_ref()) => (call.await, Some(silence)),
@@ -33,6 +39,27 @@ impl GuestRun {
         judge(&state, &self.operation, outcome)
     }
 
+    /// Whether a probe needs no agent, which would hang. Each guest is probed on all hosts before its recovery, so one
+    /// silent hypervisor would delay them all. It may still carry out a start that has timed out.
+    async fn is_absent_from_silent_host(&self) -> bool {
+        if self.is_held || self.operation.interval_ms > 0 {
+            return false;
+        }
+        if !self.guests.known().is_silent() {
+            let Err(error @ VirshError::Silent(_)) = self.hypervisor.connect().await else {
+                return false;
+            };
+            self.warn_of_silence(None, error.to_string());
+        }
+        let operation = self.operation.clone();
+        // Only a definition that can be read tells which process to look for.
+        let search = spawn_blocking(move || {
+            let process = pid_files::named_by(&libvirt::pid_file(&operation)?).map(Process::of);
+            Some(process.is_some_and(|it| it.is_running()))
+        });
+        matches!(timeout(self.hypervisor.answer_time, search).await, Ok(Ok(Some(false))))
+    }
+
     /// Asks the hypervisor while the agent is slow, and returns once it does not answer.
     async fn until_silent(&self, guest: Option<&Guest>) -> GuestState {
         loop {
@@ -47,23 +74,28 @@ impl GuestRun {
     async fn state_of(&self, guest: Option<&Guest>) -> GuestState {
         let name = guest.map(|guest| guest.name.clone());
         let state = self.hypervisor.state_of(name.as_deref()).await;
-        let GuestState::Unknown(why) = state.clone() else { return state };
-        let silence = &mut self.guests.known().silence;
-        while silence.try_join_next().is_some() {}
-        if silence.is_empty() {
-            tracing::warn!(why, "the hypervisor does not answer");
-            let warning = Warning::of_machine(&self.guests.warnings, Topic::Guest);
-            warning.raise(Verdict::NoHypervisor { why });
-            let hypervisor = self.hypervisor.clone();
-            silence.spawn(async move {
-                while let GuestState::Unknown(_) = hypervisor.state_of(name.as_deref()).await {
-                    sleep(ASK_AGAIN).await;
-                }
-                tracing::info!("the hypervisor answers again");
-                drop(warning);
-            });
+        if let GuestState::Unknown(why) = &state {
+            self.warn_of_silence(name, why.clone());
         }
         state
+    }
+
+    fn warn_of_silence(&self, guest: Option<String>, why: String) {
+        let mut known = self.guests.known();
+        if known.is_silent() {
+            return;
+        }
+        tracing::warn!(why, "the hypervisor does not answer");
+        let warning = Warning::of_machine(&self.guests.warnings, Topic::Guest);
+        warning.raise(Verdict::NoHypervisor { why });
+        let hypervisor = self.hypervisor.clone();
+        known.silence.spawn(async move {
+            while let GuestState::Unknown(_) = hypervisor.state_of(guest.as_deref()).await {
+                sleep(ASK_AGAIN).await;
+            }
+            tracing::info!("the hypervisor answers again");
+            drop(warning);
+        });
     }
 
     /// Leaves the result to the agent. libvirt lists a guest for a moment after the end of its process. The monitor that

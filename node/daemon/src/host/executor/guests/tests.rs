@@ -55,7 +55,7 @@ impl Host {
     }
 
     fn run_of(&self, operation: &Operation) -> GuestRun {
-        let mut run = self.guests.run_of(operation, || ()).unwrap();
+        let mut run = self.guests.run_of(operation, true, || ()).unwrap();
         run.hypervisor.answer_time = Duration::from_secs(600);
         run
     }
@@ -174,6 +174,24 @@ async fn a_silent_hypervisor_is_a_fault_of_the_host_until_it_answers() {
 }
 
 #[tokio::test]
+async fn a_silent_hypervisor_only_delays_the_probes_of_guests_that_it_may_have() {
+    let host = Host::new("");
+    host.answers("uri", "exec sleep 600");
+    let (readable, missing) = (host.folder.path().join("a.xml"), host.folder.path().join("b.xml"));
+    std::fs::write(&readable, "<name>never-started</name>").unwrap();
+    let (absent, of_agent) = (ResultCode::NOT_RUNNING, ResultCode::UNKNOWN_ERROR);
+    for (config, is_held, code) in
+        [(&readable, false, absent), (&readable, true, of_agent), (&missing, false, of_agent)]
+    {
+        let parameters = vec![("config".into(), config.display().to_string())];
+        let mut run = host.run_of(&Operation { parameters, ..operation("monitor") });
+        (run.is_held, run.hypervisor.answer_time) = (is_held, Duration::from_secs(2));
+        assert_eq!(run.attend(String::new(), agent(of_agent)).await.code, code);
+        assert!(matches!(host.warnings()[..], [Verdict::NoHypervisor { .. }]));
+    }
+}
+
+#[tokio::test]
 async fn a_guest_that_libvirt_has_lost_is_left_to_the_agent_unless_libvirt_is_gone() {
     let host = Host::new("");
     host.answers("domstate", REFUSES);
@@ -193,7 +211,8 @@ async fn a_monitor_is_repeated_while_libvirt_lists_a_guest_whose_process_has_end
     for (code, is_repeated) in [(0, true), (7, false), (0, false)] {
         let is_due = Arc::new(AtomicBool::new(false));
         let hasten = Arc::clone(&is_due);
-        let run = host.guests.run_of(&monitor(), move || hasten.store(true, Ordering::Relaxed));
+        let run =
+            host.guests.run_of(&monitor(), true, move || hasten.store(true, Ordering::Relaxed));
         run.unwrap().attend(String::new(), agent(ResultCode(code))).await;
         assert_eq!(is_due.load(Ordering::Relaxed), is_repeated);
     }
@@ -280,7 +299,7 @@ fn only_an_operation_of_the_same_guest_concerns_a_process() {
         (with("hypervisor", "lxc:///"), false),
         (own_agent, false),
     ] {
-        let found = host.guests.run_of(&stop, || ()).and_then(|run| run.latest());
+        let found = host.guests.run_of(&stop, true, || ()).and_then(|run| run.latest());
         assert_eq!(found.is_some(), concerns, "{stop:?}");
     }
     // A stale pid file names the process of another guest.
