@@ -46,6 +46,8 @@ const PAUSE_MAX_MS: u64 = 60_000;
 const LEFT_TO_ANOTHER: &str =
     "another remaining node has to take over, and `lockstep status` there shows its progress";
 
+const NO_EXECUTOR: &str = "this node's executor does not answer, so it cannot fence the others";
+
 /// The group's answers to [`Effect::PrepareTakeOver`] and [`Effect::TakeOver`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeOverAnswer {
@@ -214,7 +216,18 @@ impl Target {
 impl Controller {
     /// Describes the progress of a take-over, or what prevents it.
     pub fn on_lost_quorum(&self) -> Option<String> {
+        if self.lacks_executor_to_fence() {
+            return Some(NO_EXECUTOR.to_owned());
+        }
         self.quorum_lost.as_ref()?.take_over.describe()
+    }
+
+    /// Whether the fencings of a take-over cannot be ordered.
+    fn lacks_executor_to_fence(&self) -> bool {
+        self.quorum_lost
+            .as_ref()
+            .is_some_and(|lost| matches!(lost.take_over.stage, Stage::Fences(_)))
+            && self.own_node.as_ref().is_none_or(|own| !self.peers.contains_key(own))
     }
 
     /// The nodes that take part again, although the fencing of a take-over may still hit them.

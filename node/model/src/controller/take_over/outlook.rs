@@ -25,7 +25,8 @@ impl Controller {
             return Outlook::TakesOver;
         };
         let is_waiting = matches!(take_over.stage, Stage::Waits | Stage::Asks);
-        if take_over.failures > 0 || is_waiting && self.has_half_left_in_order() {
+        let has_failed = take_over.failures > 0 || self.lacks_executor_to_fence();
+        if has_failed || is_waiting && self.has_half_left_in_order() {
             Outlook::NeedsConfirmation
         } else if is_waiting && take_over.problem.is_some() {
             Outlook::NeedsOthers

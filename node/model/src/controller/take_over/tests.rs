@@ -395,3 +395,14 @@ fn the_take_over_by_another_controller_is_not_promised_for_ever() {
     }
     assert_eq!(sim.controller(0).on_lost_quorum().as_deref(), Some(LEFT_TO_ANOTHER));
 }
+
+#[test]
+fn a_take_over_is_not_promised_without_an_executor_that_could_fence() {
+    let mut sim = follower(&cib("", "fence_ipmilan"));
+    lose_other(&mut sim);
+    prepared(&mut sim, 1);
+    assert_eq!(sim.controller(0).outlook(), Outlook::TakesOver);
+    sim.disconnect(|_, node| node == "n1");
+    assert_eq!(sim.controller(0).outlook(), Outlook::NeedsConfirmation);
+    assert_eq!(sim.controller(0).on_lost_quorum().as_deref(), Some(NO_EXECUTOR));
+}
