@@ -126,6 +126,15 @@ impl<'a> Explainer<'a> {
         self.top().filter(move |id| !is_settled(*id)).map(|id| self.resource(id, None))
     }
 
+    /// Explains those of them that an action changes. Each of the others would cost a verdict for each node.
+    pub fn changing(&self) -> impl Iterator<Item = ResourceExplanation> + '_ {
+        let changes = |id: &ResourceId| {
+            !summary::changes(self.world, self.draft(), *id).is_empty()
+                || !self.actions_of(*id, None).is_empty()
+        };
+        self.top().filter(changes).map(|id| self.resource(id, None))
+    }
+
     /// Resources that are not part of another one, in the order of the configuration.
     pub fn top(&self) -> impl Iterator<Item = ResourceId> + '_ {
         self.state().top.iter().copied()

@@ -248,15 +248,16 @@ fn answer(
             let explained = explainer.node(node);
             Ok(Answer { text: explained.text(), json: wire::node(&explained) })
         }
-        (None, None) => Ok(everything(explainer)),
+        (None, None) => Ok(everything(explainer, question.json)),
     }
 }
 
 /// Selects each resource that an action changes or that runs nowhere, and each node with a problem.
-fn everything(explainer: &Explainer<'_>) -> Answer {
+fn everything(explainer: &Explainer<'_>, is_for_json: bool) -> Answer {
     let nodes = explainer.all_nodes().map(|node| explainer.node(node));
     let nodes: Vec<_> = nodes.filter(|node| !node.usable || !node.actions.is_empty()).collect();
-    let resources: Vec<_> = explainer.unsettled().collect();
+    let resources: Vec<_> =
+        if is_for_json { explainer.unsettled().collect() } else { explainer.changing().collect() };
     Answer {
         // Where nothing happens, the problems say enough.
         text: happening(&nodes, &resources),

@@ -42,6 +42,8 @@ pub(in crate::plan::assign) struct Preferences {
     indexes: Vec<u32>,
     /// `None` if there are no colocations, or if their effect cannot be calculated in advance.
     all: Option<Part>,
+    /// Number of colocations that single merges follow if all of them are dropped.
+    dropped_steps: u64,
 }
 
 /// Consecutive colocations.
@@ -188,7 +190,14 @@ impl Assigner<'_> {
         let mut left = MAX_PATHS * self.colocations.len() as u64;
         let mut all = None;
         self.merge(clone, |merge| all = merge.part(&indexes, &mut left));
-        Preferences { indexes, all }
+        // A merge goes on from a group to its first member.
+        let steps = |index: &u32| {
+            let dependent = self.lists.link(*index).dependent;
+            1 + u64::from(
+                self.is_group(dependent) && !self.configured(dependent).children.is_empty(),
+            )
+        };
+        Preferences { dropped_steps: indexes.iter().map(steps).sum(), indexes, all }
     }
 
     /// Merges preferences into the scores of a clone or an instance.
@@ -199,6 +208,9 @@ impl Assigner<'_> {
     ) {
         let nonnegative = self.is_clone(primary);
         let table = &self.resources[primary].table;
+        if is_banned_everywhere(table) {
+            return self.drop_preferences(primary, preferences);
+        }
         // The ledger needs the change by each colocation. `Part::record` only knows plain sums.
         let can_record = |all: &Part| {
             !nonnegative && self.always_usable(&all.effect, table, self.merge_steps_left).is_some()
@@ -222,6 +234,13 @@ impl Assigner<'_> {
         scratch.copies += merged.copies();
         scratch.table = merged.into_table();
         self.ledger.note_changed(primary);
+    }
+
+    /// Only counts the steps of merges that would all be dropped.
+    fn drop_preferences(&mut self, target: ResourceId, preferences: &Preferences) {
+        self.merge(target, |merge| {
+            merge.left = merge.left.saturating_sub(preferences.dropped_steps)
+        });
     }
 
     /// A node that is usable after each merge, so that no merge is dropped. `None` also if the merges
@@ -250,6 +269,9 @@ impl Assigner<'_> {
         preferences: &Preferences,
         options: MergeOptions,
     ) {
+        if options.droppable && is_banned_everywhere(merged.table()) {
+            return self.drop_preferences(target, preferences);
+        }
         if let Some(all) = &preferences.all {
             return self.merge(target, |merge| merge.add_part(merged, all, options));
         }
@@ -258,6 +280,11 @@ impl Assigner<'_> {
             self.add_colocated_scores(merged, dependent, target, index, options);
         }
     }
+}
+
+/// Whether no score can make a node usable, so that each merge would be dropped.
+fn is_banned_everywhere(table: &ScoreTable) -> bool {
+    table.runs().all(|(_, entry)| entry.score == Score::MINUS_INFINITY)
 }
 
 impl Merge<'_, '_> {

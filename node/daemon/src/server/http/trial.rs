@@ -281,7 +281,7 @@ fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, St
         (None, Some(node)) => Ok(explainer.node(node).text()),
         (None, None) => {
             let nodes = explainer.all_nodes().map(|node| explainer.node(node));
-            Ok(happening(&Vec::from_iter(nodes), &Vec::from_iter(explainer.unsettled())))
+            Ok(happening(&Vec::from_iter(nodes), &Vec::from_iter(explainer.changing())))
         }
     }
 }
