@@ -26,6 +26,7 @@ use crate::plan::config::{Config, Evaluation, Role};
 use crate::plan::state::State;
 use crate::plan::task::End;
 
+pub use pattern::matches_pattern;
 pub use types::*;
 
 use lookup::Lookup;

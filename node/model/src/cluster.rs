@@ -175,7 +175,7 @@ impl Cluster {
         self.keep_time(entry.at, &entry.command);
         let mut happened = Vec::new();
         let original = self.original_for(&entry.command);
-        let command = self.nodes.with_present_names(entry.command);
+        let command = self.nodes.with_present_names(&self.cib, entry.command);
         let outcome = self.carry_out(command, &mut happened);
         if let Some(original) = original.filter(|_| outcome.is_ok()) {
             self.record_change(original);

@@ -47,6 +47,12 @@ impl Pattern {
     }
 }
 
+/// Whether a location constraint with this `rsc-pattern` applies to a resource of this name.
+#[must_use]
+pub fn matches_pattern(pattern: &str, name: &str) -> bool {
+    Pattern::parse(pattern).is_some_and(|pattern| pattern.matches(name).is_some())
+}
+
 /// Translates a POSIX extended pattern. `None` if it is incomplete or not supported.
 fn translate(pattern: &str) -> Option<String> {
     let mut translated = String::with_capacity(pattern.len() + 8);

@@ -5,6 +5,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use lockstep_engine::constraint::matches_pattern;
 use lockstep_engine::parse::{Document, ElementId, is_attribute_name};
 
 use super::difference::DRBD_CONSTRAINT;
@@ -44,16 +45,21 @@ pub enum CannotRename {
 pub fn rename(cib: &mut Document, old: &str, new: &str) -> Result<(), CannotRename> {
     let renamed = check(cib, old, new)?;
     cib.set_attr(renamed, "id", new);
+    let of_agent = agents_attributes(cib, [old, new]);
     for e in Vec::from_iter(configured(cib)) {
         let changes = cib.attrs(e).filter_map(|(name, value)| {
-            Some((name.to_owned(), reference(cib, e, (name, value), [old, new])?))
+            let changed = match (cib.name(e), name) {
+                ("expression", "attribute") => of_agent(value),
+                _ => reference(cib, e, (name, value), [old, new]),
+            };
+            Some((name.to_owned(), changed?))
         });
         for (name, value) in Vec::from_iter(changes) {
             cib.set_attr(e, &name, &value);
         }
     }
     for part in ["crm_config", "nodes"].map(|name| section(cib, name)).into_iter().flatten() {
-        rename_pairs(cib, part, |name| agents_attribute(name, [old, new]));
+        rename_pairs(cib, part, &of_agent);
     }
     Ok(())
 }
@@ -65,14 +71,28 @@ pub fn of_clone(cib: &Document, old: &str, new: &str) -> Option<(String, String)
     Some((clone.to_owned(), format!("{new}{end}")))
 }
 
-/// The new name of an attribute or option in which an agent keeps its state.
-pub(crate) fn agents_attribute(name: &str, [old, new]: [&str; 2]) -> Option<String> {
-    if name.strip_prefix("master-") == Some(old) {
-        return Some(format!("master-{new}"));
+/// A location constraint whose pattern matches only one of the two names. Patterns do not apply to parts of a resource.
+pub fn divided_by_pattern<'c>(cib: &'c Document, old: &str, new: &str) -> Option<&'c str> {
+    resource(cib, old).filter(|e| super::parent(cib, *e).is_none())?;
+    let mut locations = cib.children_named(section(cib, "constraints")?, "rsc_location");
+    let divides = |it: &str| matches_pattern(it, old) != matches_pattern(it, new);
+    cib.id(locations.find(|e| cib.attr(*e, "rsc-pattern").is_some_and(divides))?)
+}
+
+/// Returns the new names of the attributes and options in which the agent of a renamed resource keeps its state.
+pub(crate) fn agents_attributes<'n>(
+    cib: &Document,
+    [old, new]: [&'n str; 2],
+) -> impl Fn(&str) -> Option<String> + use<'n> {
+    let is_pgsql = update::agent_of(cib, new).is_some_and(|agent| agent.kind == "pgsql");
+    move |name| {
+        if name.strip_prefix("master-") == Some(old) {
+            return Some(format!("master-{new}"));
+        }
+        let is_known =
+            |end: &&str| AGENTS_SUFFIXES.contains(end) || is_pgsql && OF_PGSQL.contains(end);
+        Some(format!("{new}{}", name.strip_prefix(old).filter(is_known)?))
     }
-    let is_known = |end: &&str| AGENTS_SUFFIXES.contains(end) || OF_PGSQL.contains(end);
-    let end = name.strip_prefix(old).filter(is_known)?;
-    Some(format!("{new}{end}"))
 }
 
 /// Gives the pairs below an element their new names. They replace siblings that have these names already.
@@ -154,7 +174,6 @@ fn reference(
         (_, "rsc" | "with-rsc" | "first" | "then" | "reference") => whole(),
         ("resource_ref" | "obj_ref", "id") => whole(),
         ("nvpair", "value") if is_container() => whole(),
-        ("expression", "attribute") => agents_attribute(value, [old, new]),
         // A permission that denies has to go on doing so.
         (_, "xpath") => Some(['"', '\''].into_iter().fold(value.to_owned(), |path, quote| {
             path.replace(&format!("{quote}{old}{quote}"), &format!("{quote}{new}{quote}"))

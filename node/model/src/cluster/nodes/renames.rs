@@ -6,10 +6,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bincode::{Decode, Encode};
+use lockstep_engine::parse::Document;
 
 use super::Nodes;
 use crate::cluster::command::{Command, NodeNews};
-use crate::edit::rename::agents_attribute;
+use crate::edit::rename::agents_attributes;
 use crate::orders::tenure::Services;
 use crate::orders::{Order, OrderKey, Report};
 
@@ -89,7 +90,11 @@ impl Nodes {
     }
 
     /// The same for a whole command.
-    pub(in crate::cluster) fn with_present_names(&self, mut command: Command) -> Command {
+    pub(in crate::cluster) fn with_present_names(
+        &self,
+        cib: &Document,
+        mut command: Command,
+    ) -> Command {
         match &mut command {
             _ if self.renames.is_empty() => {}
             Command::Report { node, report, .. } => self.translate_report(node, report),
@@ -98,7 +103,9 @@ impl Nodes {
             Command::SetAttribute { name, .. } | Command::HoldAttribute { name, .. } => {
                 let online = self.renames.iter().filter(|(node, _)| self.is_online(node));
                 let mut open = online.flat_map(|(_, open)| open);
-                if let Some(new) = open.find_map(|it| agents_attribute(name, [&it.old, &it.new])) {
+                if let Some(new) =
+                    open.find_map(|it| agents_attributes(cib, [&it.old, &it.new])(name))
+                {
                     *name = new;
                 }
             }

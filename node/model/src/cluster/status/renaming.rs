@@ -5,7 +5,7 @@ use lockstep_engine::places;
 
 use super::{entries, histories, states};
 use crate::cluster::refusal::Refusal;
-use crate::edit::rename::{self, CannotRename, Names, agents_attribute, rename_pairs};
+use crate::edit::rename::{self, CannotRename, Names, agents_attributes, rename_pairs};
 
 /// After a refusal, a part of the resources may have their new names.
 pub fn rename(cib: &mut Document, names: &Names) -> Result<(), Refusal> {
@@ -44,9 +44,8 @@ fn rename_on_node(cib: &mut Document, state: ElementId, [old, new]: [&str; 2]) {
     if let Some(history) = renamed {
         rename_history(cib, history, [old, new]);
     }
-    rename_pairs(cib, state, |name| {
-        failure_attribute(name, [old, new]).or_else(|| agents_attribute(name, [old, new]))
-    });
+    let of_agent = agents_attributes(cib, [old, new]);
+    rename_pairs(cib, state, |name| failure_attribute(name, [old, new]).or_else(|| of_agent(name)));
 }
 
 /// Recurring operations end with the old name. The next plan begins them again.

@@ -54,3 +54,30 @@ fn a_refusal_says_why_and_changes_nothing() {
         assert_eq!(refused.to_xml(), cib("db").to_xml());
     }
 }
+
+#[test]
+fn an_attribute_that_only_looks_like_one_of_pgsql_keeps_its_name() {
+    for (agent, attribute) in [("pgsql", "pg-status"), ("mysql", "db-status")] {
+        let xml = CIB.replace("master-NAME\"/>", "db-status\"/>").replace("NAME", "db");
+        let xml = xml
+            .replace("class=\"systemd\" type=\"db\"", &format!("class=\"ocf\" type=\"{agent}\""));
+        let mut cib = Document::parse(xml.as_bytes(), &Limits::default()).unwrap();
+        rename(&mut cib, "db", "pg").unwrap();
+        let expression = configured(&cib).find(|e| cib.name(*e) == "expression").unwrap();
+        assert_eq!(cib.attr(expression, "attribute"), Some(attribute));
+    }
+}
+
+#[test]
+fn a_pattern_is_in_the_way_if_it_matches_only_one_name() {
+    let xml = CIB.replace("rsc=\"db2\"/>", "rsc-pattern=\"^db\"/>");
+    let cib = Document::parse(xml.replace("NAME", "db").as_bytes(), &Limits::default()).unwrap();
+    for (old, new, found) in [
+        ("db", "pg", Some("cli-prefer-db2")),
+        ("safe", "db3", Some("cli-prefer-db2")),
+        ("db", "db3", None),
+        ("inside", "db3", None),
+    ] {
+        assert_eq!(divided_by_pattern(&cib, old, new), found, "{old} to {new}");
+    }
+}
