@@ -34,6 +34,19 @@ fn a_stop_from_a_file_ends_with_its_line_and_that_of_an_operator_is_drift() {
 }
 
 #[test]
+fn a_file_brings_back_a_service_whose_deletion_was_killed() {
+    let cluster = exported();
+    cluster.extend(&format!("{MAIL}parameters.op_sleep = 3"));
+    cluster.ok("lockstep config apply new.toml --wait");
+    cluster.ok("lockstep config apply base.toml --prune & job=$!
+        until cibadmin -Q | grep -q before-deletion; do sleep 0.05; done; kill -KILL $job");
+    cluster.until("lockstep resource list | grep 'mail.*stopped'");
+    cluster.ends("lockstep config apply new.toml --prune --check", 2, "mail: starts on");
+    cluster.ok("lockstep config apply new.toml --prune --wait");
+    cluster.until("lockstep resource list | grep 'mail.*started'");
+}
+
+#[test]
 fn an_old_file_is_refused_by_its_version_or_by_a_protection() {
     let cluster = exported();
     cluster.extend("[defaults]\nresource-stickiness = 7");

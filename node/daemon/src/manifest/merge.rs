@@ -10,7 +10,7 @@ use lockstep_model::cluster::status;
 use lockstep_model::edit::create::role_name;
 use lockstep_model::edit::id::as_id;
 use lockstep_model::edit::operation::default_interval;
-use lockstep_model::edit::{self, option};
+use lockstep_model::edit::{self, hold, option};
 
 use super::alone::remote_node;
 use super::marks::{self, is_marked};
@@ -88,6 +88,9 @@ struct Merge<'m> {
 impl Merge<'_> {
     fn element(&mut self, e: ElementId, w: ElementId) -> Result<(), Mistake> {
         self.merged.named.insert(e, self.manifest.place(w));
+        if edit::is_resource(self.wanted, w) {
+            hold::release_before_deletion(&mut self.merged.cib, e);
+        }
         self.attributes(e, w)?;
         let is_former_switch = e.index() < self.first_new && marks::is_switch(&self.merged.cib, e);
         if (is_former_switch || self.wanted.name(w) == "operations")

@@ -29,10 +29,10 @@ pub(super) use digests::{Digests, restart_parameters};
 pub use history::failed_stops;
 pub use history::suspects;
 pub(super) use history::{
-    Entry, agent_of, entries, failed_at, final_failure, histories, history_or_trace, is_role_known,
-    is_trace, last_change_failed, leave_trace, remove_entries, renew_failure, suspect,
+    Entry, agent_of, entries, final_failure, histories, history_or_trace, is_role_known, is_trace,
+    last_change_failed, leave_trace, remove_entries, renew_failure, suspect,
 };
-pub use history::{forget_resource, has_result, resource_history};
+pub use history::{failed_at, forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
 pub use node::{Offline, has_connection, is_unseen, unlist};
 pub(super) use node::{

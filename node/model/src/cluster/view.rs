@@ -100,7 +100,7 @@ pub fn resources(cib: &Document) -> Vec<Resource> {
 }
 
 /// Whether `maintenance-mode` is in force. A rule may limit it to certain times.
-pub(crate) fn is_in_maintenance(cib: &Document, now: Timestamp) -> bool {
+pub fn is_in_maintenance(cib: &Document, now: Timestamp) -> bool {
     let resolved = guarded(|| config::resolve(cib, now).ok()).flatten();
     resolved.is_some_and(|(config, _)| config.options.maintenance_mode)
 }

@@ -95,6 +95,14 @@ pub(crate) fn release(cib: &mut Document, resource: ElementId) {
     }
 }
 
+/// Gives up the deletion of a resource. A command that is killed between its two steps leaves that hold behind.
+pub fn release_before_deletion(cib: &mut Document, resource: ElementId) {
+    let is_held = |e| read(cib, e).is_some_and(|(purpose, _)| purpose == Purpose::Deletion);
+    if cib.children(resource).any(is_held) {
+        release(cib, resource);
+    }
+}
+
 /// Removes all holds. A copy of the configuration outlives the operations that they belong to.
 pub fn release_all(cib: &mut Document) {
     let all = section(cib, "resources").into_iter().flat_map(|all| cib.children(all));

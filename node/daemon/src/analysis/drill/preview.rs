@@ -3,6 +3,7 @@
 //! A preview begins with the cluster as it is: running actions end first, and a fencing that has failed keeps failing.
 //! The result is compared with what runs now. What would also happen without the change is marked.
 
+mod deferred;
 mod fate;
 #[cfg(test)]
 mod tests;
@@ -169,6 +170,7 @@ impl<'p> Present<'p> {
     ) -> Result<Preview, DrillError> {
         let end = self.play(cib, &events)?;
         let mut preview = self.compare(&end)?;
+        preview.effects.extend(deferred::restarts([self.cib, &end.cib], self.now)?);
         if !self.conditions.running.is_empty() {
             // A plan that overtakes the running actions lacks their results, and may choose other nodes.
             let conditions = DrillConditions { running: Vec::new(), ..self.conditions.clone() };

@@ -70,8 +70,15 @@ fn left_alone(seen: &Seen<'_>, id: &str, state: &str) -> Problem {
     let parts = || found.into_iter().flat_map(|found| down::parts(seen, found));
     let affects: Vec<String> = left_down(seen, parts()).into_iter().collect();
     let text = format!("{id} {state}");
+    let has_failed = |name: &String| {
+        let mut nodes = seen.cluster.state.nodes.iter();
+        nodes.any(|node| status::failed_at(seen.cib, &node.name, name).is_some())
+    };
     let problem = if affects.is_empty() {
         Problem::new(Severity::Notice, text).because("nothing is done with it")
+    } else if affects.iter().any(has_failed) {
+        Problem::new(Severity::Warning, format!("{text}, and has failed"))
+            .because("if its parameters have changed, it may still run with the old ones")
     } else {
         Problem::new(Severity::Warning, format!("{text}, and does not run"))
     };

@@ -303,9 +303,17 @@ fn what_is_left_alone_and_does_not_run_is_named() {
         pair("is-managed", "false")
     );
     let maintenance = pair("maintenance-mode", "true");
+    let gone = failed("monitor", 7, "").replace(r#"interval="0""#, r#"interval="10000""#);
     let runs = failed("start", 0, "").replace("last_failure", "last");
     for (options, resources, history, text, affects) in [
         ("", &*unmanaged, "", "web is not managed, and does not run", &["web"][..]),
+        (
+            "",
+            &unmanaged,
+            &gone,
+            "web is not managed, and has failed: if its parameters have changed, it may still run with the old ones",
+            &["web"],
+        ),
         ("", &unmanaged, &runs, "web is not managed: nothing is done with it", &[]),
         (
             &maintenance,

@@ -236,7 +236,7 @@ pub(in crate::cluster) fn final_failure(cib: &Document, history: ElementId) -> O
 }
 
 /// The time of the failure with which a history ends.
-pub(in crate::cluster) fn failed_at(cib: &Document, node: &str, resource: &str) -> Option<i64> {
+pub fn failed_at(cib: &Document, node: &str, resource: &str) -> Option<i64> {
     final_failure(cib, resource_history(cib, node, resource)?)?.text("last-rc-change").parse().ok()
 }
 

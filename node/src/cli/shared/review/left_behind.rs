@@ -4,8 +4,8 @@ use lockstep_base::text::listed;
 use lockstep_engine::Cluster;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status::has_left_in_order;
+use lockstep_model::cluster::view::is_in_maintenance;
 use lockstep_model::cluster::view::left_behind::{self, Fate, LeftBehind};
-use lockstep_model::edit::{is_true, option};
 
 use crate::cli::shared::live::Live;
 
@@ -16,9 +16,7 @@ pub(super) fn danger(cib: &Document, changed: &Document) -> Option<String> {
 
 /// Names the nodes that the end of maintenance mode would get fenced.
 fn to_nodes(cib: &Document, changed: &Document) -> Option<String> {
-    let is_set = |cib| {
-        option::all(cib).iter().any(|(name, value)| *name == "maintenance-mode" && is_true(value))
-    };
+    let is_set = |cib| is_in_maintenance(cib, Live::now());
     let cluster = (is_set(cib) && !is_set(changed)).then(|| Cluster::read(cib, Live::now()))?;
     let nodes = left_behind::spared_by_maintenance(&cluster.ok()?);
     (!nodes.is_empty()).then(|| {

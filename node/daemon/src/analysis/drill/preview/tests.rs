@@ -208,3 +208,34 @@ fn a_parameter_that_the_agent_cannot_reload_restarts_its_service_once() {
     assert_eq!(lines(&preview), ["db: restarts on n1, n2 and n3 (away)"]);
     assert!(!preview.assumptions.iter().any(|it| it.contains("not at rest")), "{preview:?}");
 }
+
+#[test]
+fn a_restart_that_maintenance_only_puts_off_is_named() {
+    let expected =
+        "cache: may restart once it is managed again (until then, it runs with its old parameters)";
+    let pair = |set: &str, name: &str, value: &str| {
+        format!(
+            "<{set} id='x-{name}'><nvpair id='y-{name}' name='{name}' value='{value}'/></{set}>"
+        )
+    };
+    let add = |cib: &Document, id: &str, xml: &str| {
+        let (mut cib, part) =
+            (cib.clone(), Document::parse(xml.as_bytes(), &Limits::default()).unwrap());
+        let owner = cib
+            .descendants(cib.root())
+            .find(|e| cib.id(*e) == Some(id) || cib.name(*e) == id)
+            .unwrap();
+        cib.copy_from(&part, part.root(), owner);
+        cib
+    };
+    for (id, mode) in [
+        ("crm_config", pair("cluster_property_set", "maintenance-mode", "true")),
+        ("1", pair("instance_attributes", "maintenance", "true")),
+        ("cache", pair("meta_attributes", "is-managed", "false")),
+    ] {
+        let before = add(&settled(""), id, &mode);
+        let after = add(&before, "cache", &pair("instance_attributes", "size", "2"));
+        let preview = preview([&before, &after], None, NOW, &DrillConditions::default()).unwrap();
+        assert_eq!(lines(&preview), [expected], "{mode}");
+    }
+}
