@@ -146,13 +146,13 @@ enum JobKind {
 }
 
 /// Orders of one resource: one runs, the others wait.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Lane {
     running: Option<RunId>,
     waiting: VecDeque<Job>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Running {
     job: Job,
     resource: String,
@@ -178,7 +178,7 @@ enum Cut {
 type RepeatKey = (String, String, u64);
 
 /// A recurring operation.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Repeat {
     key: OrderKey,
     operation: Operation,
@@ -199,7 +199,7 @@ struct Repeat {
 }
 
 /// The executor of one node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Executor {
     identity: Identity,
     tenancy: Option<Tenancy>,

@@ -513,8 +513,11 @@ impl World {
     /// A service does something else than before.
     pub(super) fn activate(&mut self, machine: MachineId, resource: &str, role: ServiceRole) {
         note!(self, "{resource} is {role:?} on n{}", machine + 1);
-        self.machines[machine].services.insert(resource.to_owned(), role);
-        self.check_active_once(resource);
+        let before = self.machines[machine].services.insert(resource.to_owned(), role);
+        // A demotion adds nothing to the instances that a snapshot has brought back.
+        if before <= Some(role) {
+            self.check_active_once(resource);
+        }
         self.boot_guest(resource);
     }
 

@@ -123,6 +123,7 @@ impl Summary {
         self.previews_in_trouble += other.previews_in_trouble;
         self.previews_excused += other.previews_excused;
         self.damaged_files += other.damaged_files;
+        self.restored_memories += other.restored_memories;
         self.wrong_clocks += other.wrong_clocks;
         self.grey_faults += other.grey_faults;
         self.manifests += other.manifests;

@@ -343,7 +343,7 @@ fn told(outcome: &Outcome) -> String {
         "{seeds} seeds, {} with findings: {:.1} h of virtual time, {} faults, {} operations, \
          {} elections, {} log entries, {} changes acknowledged, {} plans, {} agent runs, \
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
-         {} damaged files, {} wrong clocks, \
+         {} damaged files, {} workers put back, {} wrong clocks, \
          {} half-broken states, {} renames, {} waits that came true, {} first remedies, \
          {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest{}",
         found.len(),
@@ -361,6 +361,7 @@ fn told(outcome: &Outcome) -> String {
         total.restores,
         total.full_disks,
         total.damaged_files,
+        total.restored_memories,
         total.wrong_clocks,
         total.grey_faults,
         total.renames,

@@ -51,9 +51,19 @@ pub(super) fn worn_world(simulation: &Simulation, setup: Setup, choices: Choices
 }
 
 impl World {
+    /// Lets logs be damaged at random times of the faults.
+    pub(super) fn plan_damaged_logs(&mut self) {
+        for _ in 0..ROUNDS {
+            let wait = self.random.below(self.scenario.trouble_us);
+            self.after(wait, Event::Wear(0));
+        }
+    }
+
     /// Damages a file of a controller's log. The controller finds that while it runs, or at its next start.
+    ///
+    /// Without a sound majority, the cluster may never recover. That only happens in runs that ask for nothing but safety.
     pub(super) fn damage_log(&mut self, victim: MachineId) {
-        if !self.has_sound_majority_without(victim) {
+        if self.hostile.is_none() && !self.has_sound_majority_without(victim) {
             return;
         }
         let is_scrubbed = self.detail_per_mille("while_running", 300);

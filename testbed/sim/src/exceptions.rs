@@ -139,8 +139,8 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "promotion score",
     ),
     (
-        "Logs are only damaged beside a sound majority.",
-        Gap,
+        "Logs without a sound majority, such as those of a pair, are only damaged with a hostile engine.",
+        Unknowable,
         "damage.rs",
         "has_sound_majority_without",
     ),
@@ -262,10 +262,16 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "is_remote",
     ),
     (
-        "Only the disks of all controllers are put back, to one moment with the same members. No memory is.",
+        "Only the disks of all controllers are put back, to one moment with the same members.",
         Gap,
         "runbooks/snapshots.rs",
         "put_snapshot_back",
+    ),
+    (
+        "Only the memory of an idle worker is put back, and only into a settled cluster.",
+        Gap,
+        "memory.rs",
+        "put_memory_back",
     ),
     (
         "Harmless runs with watchdogs or shared disks have no upgrade.",

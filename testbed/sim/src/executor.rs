@@ -57,6 +57,41 @@ pub(super) struct ExecutorProcess {
     ordered: BTreeMap<String, Operation>,
 }
 
+/// The memory of an executor.
+pub(super) struct Suspended {
+    core: Executor,
+    links: Vec<LinkId>,
+    heard_term: u64,
+}
+
+impl ExecutorProcess {
+    fn new(core: Executor, journal: Journal<Disk>, heard_term: u64) -> Self {
+        Self {
+            core,
+            journal,
+            inbox: VecDeque::new(),
+            writing: None,
+            confirmation: HeldConfirmation::default(),
+            failures: 0,
+            hangs_since_us: None,
+            links: BTreeMap::new(),
+            wakes_at: None,
+            heard_term,
+            ordered: BTreeMap::new(),
+        }
+    }
+
+    /// Its memory, unless it is in the middle of something.
+    pub(super) fn suspended(&self) -> Option<Suspended> {
+        let is_idle = self.inbox.is_empty() && self.writing.is_none() && !self.journal.is_behind();
+        is_idle.then(|| Suspended {
+            core: self.core.clone(),
+            links: self.links.values().copied().collect(),
+            heard_term: self.heard_term,
+        })
+    }
+}
+
 impl World {
     pub(super) fn start_executor(&mut self, machine: MachineId) {
         if self.greys.has(Grey::NoExecutor(machine)) || self.is_witness(machine) {
@@ -133,24 +168,32 @@ impl World {
         self.store_tenancy(machine, core.tenancy().cloned());
         self.machines[machine].executors_since_loss.push(unix_us);
         self.machines[machine].executors_since_boot.push(unix_us);
-        self.machines[machine].executor = Some(ExecutorProcess {
-            core,
-            journal,
-            inbox: VecDeque::new(),
-            writing: None,
-            confirmation: HeldConfirmation::default(),
-            failures: 0,
-            hangs_since_us: None,
-            links: BTreeMap::new(),
-            wakes_at: None,
-            heard_term,
-            ordered: BTreeMap::new(),
-        });
+        self.machines[machine].executor = Some(ExecutorProcess::new(core, journal, heard_term));
+        self.dial_controllers(process);
+        self.doom_executor(process);
+    }
+
+    /// Lets an executor go on from a snapshot. Its connections have ended meanwhile.
+    pub(super) fn resume_executor(&mut self, machine: MachineId, suspended: Suspended) {
+        let Suspended { core, links, heard_term } = suspended;
+        let Identity { node, journal, incarnation } = core.identity().clone();
+        let state = &mut self.machines[machine];
+        let header = Header { cluster: CLUSTER.into(), node, journal };
+        let (journal, _) = Journal::open(state.journal_disk.clone(), header).expect("a sound copy");
+        state.lives[Part::Executor as usize] += 1;
+        state.executors_since_boot.push(incarnation);
+        state.executor = Some(ExecutorProcess::new(core, journal, heard_term));
+        for link in links {
+            self.executor_takes(machine, Input::Closed(ConnectionId(link)));
+        }
+        self.dial_controllers(self.process(machine, Part::Executor));
+    }
+
+    fn dial_controllers(&mut self, executor: Process) {
         for controller in 0..self.scenario.controllers {
             let wait = self.random.below(10_000);
-            self.after(wait, Event::Dial(process, controller));
+            self.after(wait, Event::Dial(executor, controller));
         }
-        self.doom_executor(process);
     }
 
     fn store_tenancy(&mut self, machine: MachineId, tenancy: Option<Tenancy>) {

@@ -17,7 +17,7 @@ use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reac
 use lockstep_model::policy::Engine;
 
 use super::Simulation;
-use super::mode::Setup;
+use super::mode::{Setup, Size};
 use super::policy::SharedPlans;
 use super::scenario::Profile;
 use super::script::Choices;
@@ -35,6 +35,9 @@ pub(super) fn world(simulation: &Simulation, setup: Setup, choices: Choices) -> 
     let mut world = World::new(&simulation, setup, choices);
     world.hostile = Some(Hostile { seed: simulation.seed, since: Feature::KeepsClaims.since() });
     world.plans = Some(SharedPlans::default());
+    if setup.size == Size::Halves {
+        world.plan_damaged_logs();
+    }
     world.until_us.get_or_insert(world.scenario.trouble_us + AFTER_FAULTS_US);
     world
 }

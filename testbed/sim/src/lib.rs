@@ -42,6 +42,7 @@ mod harmless;
 mod hostile;
 mod manifests;
 mod members;
+mod memory;
 pub mod mode;
 mod moments;
 mod namesakes;
@@ -224,6 +225,8 @@ pub struct Summary {
     pub first_remedies: u64,
     /// Files of logs and journals that were flipped, cut or deleted.
     pub damaged_files: u64,
+    /// Workers that were put back to a snapshot with their memory.
+    pub restored_memories: u64,
     /// Times that a clock was set wrong.
     pub wrong_clocks: u64,
     /// Times that a machine or a path became half broken.

@@ -39,8 +39,10 @@ impl World {
     /// Unfences a machine, and an earlier one of its name.
     pub(super) fn give_storage(&mut self, by: MachineId, machine: MachineId) {
         note!(self, "n{} gets its storage", machine + 1);
-        self.machines[machine].has_storage = true;
         self.machines[machine].cut_off_process.take_if(|_| by != machine);
+        if std::mem::replace(&mut self.machines[machine].has_storage, true) {
+            return;
+        }
         let state = &self.machines[machine];
         for service in
             Vec::from_iter(state.services.keys().chain(state.on_predecessor.keys()).cloned())

@@ -28,6 +28,7 @@ use super::half_open::HalfOpen;
 use super::harm::Conditions;
 use super::harmless::Harmless;
 use super::hostile::Hostile;
+use super::memory::Memory;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::Aim;
 use super::network::{Link, LinkId, Network};
@@ -138,6 +139,7 @@ pub(super) struct World {
     pub(super) upgrade: Option<Upgrade>,
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
+    pub(super) memory: Option<Memory>,
     pub(super) aim: Option<Aim>,
     pub(super) aftermath: Option<Aftermath>,
     pub(super) broken_agents: Option<BrokenAgents>,
@@ -226,6 +228,7 @@ impl World {
         Self {
             aftermath: Aftermath::of(simulation, setup, &scenario, &mut choices),
             broken_agents: BrokenAgents::of(simulation, setup, &scenario, &mut choices),
+            memory: Memory::of(simulation, &scenario, &mut choices),
             network: Network::default(),
             links: BTreeMap::new(),
             half_open: HalfOpen::new(),

@@ -18,7 +18,7 @@ use crate::orders::{
 pub(super) const ABSENCE_KEPT: u64 = 1_000;
 
 /// The agents and parameters by which resources were started here, by resource.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Holdings {
     held: BTreeMap<String, Holding>,
     /// The latest agent that reported a resource as not running. If a migration brings the resource
@@ -58,7 +58,7 @@ impl Answer {
 }
 
 /// The evidence for the agent by which a resource runs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Holding {
     /// The order that started it, or found it running.
     pub(super) order: Order,

@@ -55,7 +55,7 @@ impl HeldConfirmation {
 }
 
 /// The state of an executor that stops the services of a dismissed tenure.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Clearing {
     /// The order for the latest stop.
     last: Option<OrderKey>,

@@ -36,7 +36,8 @@ impl World {
         match self.phase {
             Phase::Aftermath => self.follow_aftermath(),
             Phase::BrokenAgents => self.follow_broken_agents(),
-            Phase::Trouble | Phase::Done => {}
+            Phase::Trouble => self.take_memory(),
+            Phase::Done => {}
             Phase::Settling => {
                 if self.unsettled().is_none() {
                     note!(self, "the cluster has settled");
@@ -68,7 +69,10 @@ impl World {
                     if self.is_overdue() {
                         self.not_settled();
                     }
-                } else if !self.begin_last_rollout() && self.follow_late_plan() {
+                } else if !self.begin_last_rollout()
+                    && self.follow_late_plan()
+                    && !self.follow_memory()
+                {
                     self.phase = Phase::Done;
                     note!(self, "all is well");
                     self.end_waits();

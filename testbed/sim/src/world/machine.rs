@@ -76,6 +76,8 @@ pub(crate) struct Machine {
     pub(crate) booted: bool,
     /// Number of times that it was switched on.
     pub(crate) boots: u64,
+    /// The id of its boot. A snapshot with memory brings an earlier one back.
+    pub(crate) boot: u64,
     /// What its executor has stored besides the journal.
     pub(crate) tenancy: Option<Tenancy>,
     /// Fence devices that are known here.
@@ -102,7 +104,7 @@ pub(crate) struct Machine {
 
 impl Machine {
     pub(crate) fn host(&self) -> Host {
-        Host { machine: self.hardware, boot: self.boots }
+        Host { machine: self.hardware, boot: self.boot }
     }
 
     pub(super) fn new(
@@ -133,6 +135,7 @@ impl Machine {
             cut_off_process: None,
             booted: false,
             boots: 0,
+            boot: 0,
             has_damaged_journal: false,
             tenancy: None,
             devices: BTreeSet::new(),
@@ -186,9 +189,10 @@ impl World {
             self.after(unplugged - self.now, Event::PowerOn(machine));
             return;
         }
-        self.machines[machine].on = true;
-        self.machines[machine].booted = true;
-        self.machines[machine].boots += 1;
+        let state = &mut self.machines[machine];
+        (state.on, state.booted) = (true, true);
+        state.boots += 1;
+        state.boot = state.boots;
         self.refuse_repetitions(machine);
         note!(self, "n{} is switched on", machine + 1);
         if machine < self.scenario.controllers {
