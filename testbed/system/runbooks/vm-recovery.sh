@@ -4,7 +4,7 @@
 
 declare -A took_ms
 
-# measure NAME GUEST COMMAND...: notes the time from a fault to the next boot of a guest, unless it has been shorter.
+# measure NAME GUEST COMMAND...: notes the time from a fault to the next boot of a guest.
 measure() {
     local began took
     began=$(date +%s%3N)
@@ -12,8 +12,11 @@ measure() {
     await has_booted_again "$2"
     took=$(($(<"$shared/$2.booted") - began))
     say "$1: $took ms"
-    ((took >= ${took_ms[$1]:-took + 1})) || took_ms[$1]=$took
+    took_ms[$1]+=$took$'\n'
 }
+
+# median NAME: of its three times.
+median() { printf %s "${took_ms[$1]}" | sort -n | sed -n 2p; }
 
 # suffer ROUND: n3 dies and returns, its libvirt restarts, and a guest crashes on n1.
 suffer() {
@@ -40,8 +43,8 @@ type_guide
 arrange dns1 n1 app n1 dns2 n2 db n3
 booted
 
-# The agent sleeps for a second if it asks libvirt just after a crash. So the shortest of several times counts.
-for _ in 1 2 3; do
+# The agent sleeps for a second if it asks libvirt just after a crash. So the median of three times counts.
+for round in 1 2 3; do
     say "faults without a migration"
     suffer alone
     booted db dns1
@@ -50,6 +53,7 @@ for _ in 1 2 3; do
     say "the same faults during a migration from n1 to n2"
     crawl app n2
     suffer migrating
+    ((round < 3)) || patience=180 await status_says 'app is migrating from n1 to n2: it has run for [0-9]+ minutes'
     is_migrating app || fail "the migration has ended early"
     on n1 virsh -q migrate-setspeed app 1000
     booted db dns1
@@ -58,8 +62,7 @@ for _ in 1 2 3; do
 done
 
 for fault in host guest; do
-    say "after the death of a $fault: ${took_ms[alone $fault]} ms alone, ${took_ms[migrating $fault]} ms during the migration"
-done
-for fault in host guest; do
-    ((${took_ms[migrating $fault]} <= ${took_ms[alone $fault]} * 12 / 10 + 1000)) || fail "the migration has delayed a recovery"
+    alone=$(median "alone $fault") migrating=$(median "migrating $fault")
+    say "after the death of a $fault: $alone ms alone, $migrating ms during the migration"
+    ((migrating <= alone * 12 / 10 + 1000)) || fail "the migration has delayed a recovery"
 done

@@ -48,7 +48,18 @@ runs_on dns2 '' || fail "dns2 has outlived its stop"
 on n2 umount /srv/vm
 lockstep resource enable dns2 --wait
 booted dns2
+arrange dns1 n3
+
+say "a guest migrates to a host that has never had its definition"
+arrange dns2 n1
+on n2 mount -t tmpfs tmpfs /srv/vm
+on n2 tee /srv/vm/halt.img <"$shared/halt.img" >/dev/null
+on n2 tee /srv/vm/filling <"$shared/filling" >/dev/null
 arrange dns2 n2
+await status_says 'dns2 runs on n2, but its agent does not find it'
+booted
+on n2 umount --lazy /srv/vm
+arrange dns1 n1
 
 for end in n1 n2; do
     say "libvirt restarts on $end, during a migration from n1 to n2"

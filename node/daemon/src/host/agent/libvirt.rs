@@ -32,7 +32,17 @@ pub(crate) fn pid_file(operation: &Operation) -> Option<PathBuf> {
     let file = std::fs::File::open(path.is_file().then_some(path)?).ok()?;
     file.take(MAX_DEFINITION).read_to_string(&mut definition).ok()?;
     let (name, _) = definition.split_once("<name>")?.1.split_once("</name>")?;
-    (!name.contains('/')).then(|| Path::new(PID_FILES).join(format!("{name}.pid")))
+    pid_file_of(name)
+}
+
+/// The pid files of a guest that is called like its definition's file, or like its resource.
+pub(crate) fn likely_pid_files(operation: &Operation) -> impl Iterator<Item = PathBuf> {
+    let file = operation.parameter("config").and_then(|it| Path::new(it).file_stem()?.to_str());
+    file.into_iter().chain([operation.resource.as_str()]).filter_map(pid_file_of)
+}
+
+fn pid_file_of(guest: &str) -> Option<PathBuf> {
+    (!guest.contains('/')).then(|| Path::new(PID_FILES).join(format!("{guest}.pid")))
 }
 
 /// Whether this resource runs exactly as long as a process of QEMU on this host. Another provider's agent may only pause

@@ -3,14 +3,15 @@
 //! That agent calls a paused guest healthy, hangs together with libvirt, and overlooks a guest whose definition it
 //! cannot read. Other services are left to their agents: the executor only guesses which daemons are theirs.
 
+mod arrival;
 mod migration;
 mod monitor;
 mod stop;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -43,6 +44,8 @@ pub(super) struct Guests {
 struct Known {
     /// The latest guest of each resource. A monitor that cannot read the definition leaves the entry as it is.
     guests: BTreeMap<String, Guest>,
+    /// The resources whose guests have arrived without being found, until their stops.
+    unseen: BTreeSet<String>,
     /// What the latest monitor of each resource had to warn of.
     warnings: BTreeMap<String, Warning>,
     /// The task that warns of a silent hypervisor until it answers.
@@ -121,6 +124,7 @@ impl GuestRun {
             "monitor" => self.monitor(call).await,
             "stop" => self.stop(call).await,
             "migrate_to" => self.migrate(&order, call).await,
+            "migrate_from" => self.arrive(call).await,
             _ => call.await,
         }
     }
@@ -131,8 +135,16 @@ impl GuestRun {
             return Some(guest);
         }
         let operation = self.operation.clone();
+        // Without a definition, a name is only evidence where the guest should be.
+        let may_guess = self.is_held || operation.task == "migrate_from";
         let search = spawn_blocking(move || {
-            let (name, process) = process_of(&operation)?;
+            let (name, process) = match libvirt::pid_file(&operation) {
+                Some(file) => process_in(&file),
+                None if may_guess => {
+                    libvirt::likely_pid_files(&operation).find_map(|file| process_in(&file))
+                }
+                None => None,
+            }?;
             let config = operation.parameter("config")?.to_owned();
             Some(Guest { config, name, process }).filter(Guest::runs)
         });
@@ -169,8 +181,11 @@ impl Guest {
 
 /// The name in a guest's definition, and the running process that libvirt's pid file names. This may block.
 pub(super) fn process_of(operation: &Operation) -> Option<(String, Process)> {
-    let file = libvirt::pid_file(operation)?;
-    let process = Process::of(pid_files::named_by(&file)?);
+    process_in(&libvirt::pid_file(operation)?)
+}
+
+fn process_in(file: &Path) -> Option<(String, Process)> {
+    let process = Process::of(pid_files::named_by(file)?);
     let name = file.file_stem()?.to_str()?.to_owned();
     process.is_running().then_some((name, process))
 }

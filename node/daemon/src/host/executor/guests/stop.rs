@@ -15,13 +15,17 @@ const GRACE: Duration = Duration::from_secs(5);
 const LEAST_WAIT: Duration = Duration::from_secs(2);
 /// Pause between two looks at a process.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+const UNSEEN: &str = "the guest has migrated here, and cannot be found without its definition";
 
 impl GuestRun {
     pub(super) async fn stop(&self, call: Pending<Outcome>) -> Outcome {
         let began = Instant::now();
         let guest = self.find().await;
-        if let Some(guest) = &guest {
-            self.discard_if_frozen(&guest.name).await;
+        let was_unseen = self.guests.known().unseen.remove(&self.operation.resource);
+        match &guest {
+            Some(guest) => self.discard_if_frozen(&guest.name).await,
+            None if was_unseen => return Outcome::error(UNSEEN),
+            None => {}
         }
         let outcome = call.await;
         if outcome.code.effective() != ResultCode::OK {

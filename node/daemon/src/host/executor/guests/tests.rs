@@ -256,6 +256,18 @@ async fn a_guest_that_its_agent_has_overlooked_ends_before_the_stop_succeeds() {
     assert!(!guest.runs());
 }
 
+#[tokio::test]
+async fn a_guest_that_arrives_without_its_definition_is_kept_or_cannot_be_stopped() {
+    let (host, arrival) = (Host::new(""), operation("migrate_from"));
+    host.has_state("running (migrated)");
+    assert_eq!(host.attend(&arrival, ResultCode::NOT_INSTALLED).await.code, ResultCode::OK);
+    host.run_of(&arrival).forget();
+    let unseen = host.attend(&arrival, ResultCode::NOT_INSTALLED).await;
+    assert_eq!(unseen.code, ResultCode::NOT_INSTALLED);
+    let stop = host.attend(&operation("stop"), ResultCode::OK).await;
+    assert!(stop.reason.contains("cannot be found"), "{stop:?}");
+}
+
 #[tokio::test(start_paused = true)]
 async fn each_stop_fails_until_the_process_is_a_zombie() {
     let mut host = Host::new("trap '' TERM;");
