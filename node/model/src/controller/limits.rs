@@ -28,15 +28,17 @@ pub(super) struct Capacities {
 }
 
 impl Capacities {
-    /// Maximum number of resource actions on a node at the same time, without regard to its load; no
-    /// limit if its capacity is unknown. `configured` is `node-action-limit`.
-    fn most(&self, node: &str, configured: usize) -> usize {
+    /// The limit that an operator has set for a node. `configured` is `node-action-limit`.
+    fn set_limit(&self, node: &str, configured: usize) -> Option<usize> {
         let own = self.own_limits.get(node).copied().flatten();
-        match (own.map_or(configured, |own| own.get() as usize), self.measured.get(node)) {
-            (0, None) => usize::MAX,
-            (0, Some(capacity)) => 2 * capacity.cores as usize,
-            (limit, _) => limit,
-        }
+        Some(own.map_or(configured, |own| own.get() as usize)).filter(|limit| *limit > 0)
+    }
+
+    /// Maximum number of resource actions on a node at the same time, without regard to its load; no
+    /// limit if its capacity is unknown.
+    fn most(&self, node: &str, configured: usize) -> usize {
+        let derived = || Some(2 * self.measured.get(node)?.cores as usize);
+        self.set_limit(node, configured).or_else(derived).unwrap_or(usize::MAX)
     }
 }
 
@@ -72,10 +74,10 @@ struct Count {
 }
 
 impl Count {
-    /// Whether a node that takes `most` actions, and `room` at its present load, takes one that is not a migration. The
-    /// load always leaves one place beside the migrations: they may take many minutes, and a recovery would wait.
-    fn admits_other(self, room: usize, most: usize) -> bool {
-        self.all < room || self.all == self.migrations && self.all < most
+    /// Whether a node takes an action that is not a migration. Migrations may take many minutes, and a recovery would wait.
+    /// So they use none of its `room`, and only count towards a limit that an operator has set.
+    fn admits_other(self, room: usize, set: Option<usize>) -> bool {
+        self.all.saturating_sub(self.migrations) < room && set.is_none_or(|most| self.all < most)
     }
 }
 
@@ -150,7 +152,8 @@ impl<'a> Limits<'a> {
 
     /// Whether a node can take any further action of a resource while these are under way.
     pub(super) fn has_room(&self, node: &str, jobs: &Jobs) -> bool {
-        jobs.0.get(node).is_none_or(|count| count.admits_other(self.room(node), self.most(node)))
+        let set = || self.capacities.set_limit(node, self.bounds.on_node);
+        jobs.0.get(node).is_none_or(|count| count.admits_other(self.room(node), set()))
     }
 
     /// Whether `batch-limit` admits an action while these are under way.
@@ -290,10 +293,10 @@ mod tests {
     }
 
     #[test]
-    fn the_load_leaves_one_place_beside_migrations_and_a_configured_limit_does_not() {
-        let admits = |all, migrations, most| Count { all, migrations }.admits_other(1, most);
-        assert!(admits(1, 1, 4) && admits(2, 2, 4));
-        assert!(!admits(1, 0, 4) && !admits(2, 1, 4) && !admits(1, 1, 1));
+    fn migrations_only_keep_other_actions_waiting_under_a_limit_that_was_set() {
+        let admits = |all, migrations, room, set| Count { all, migrations }.admits_other(room, set);
+        assert!(admits(4, 4, 1, None) && admits(7, 4, 4, None) && admits(2, 2, 1, Some(4)));
+        assert!(!admits(1, 0, 1, None) && !admits(8, 4, 4, None) && !admits(4, 4, 4, Some(4)));
     }
 
     #[test]
