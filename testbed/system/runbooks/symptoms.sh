@@ -40,6 +40,15 @@ on n1 systemctl daemon-reexec
 recovers unit systemctl stop nginx
 on n1 lockstep resource delete unit --force >/dev/null
 
+say "an operator stops a unit, works, and starts it again; the stop fails that unit, as with Java"
+on n1 tee /etc/systemd/system/app.service >/dev/null <<'END'
+[Service]
+ExecStart=/bin/sh -c 'trap "exit 143" TERM; sleep 1d & wait'
+END
+create app systemd:app
+on n1 sh -c 'systemctl stop app; sleep 8; systemctl is-failed app; systemctl start app'
+recovers app systemctl kill --signal KILL app
+
 create server ocf:heartbeat:nginx
 reload_nginx
 recovers server pkill -KILL nginx

@@ -9,6 +9,10 @@ const HASTENED_EVERY_MS: u64 = 1_000;
 /// Time that a service gets to return after it has ended in order, in milliseconds.
 const GRACE_MS: u64 = 5_000;
 
+/// Time after which such a service is monitored at the latest, in milliseconds. An operator may be working on it: a
+/// recovery would fail, and the operator's start would then make a second instance.
+const WORK_MS: u64 = 60_000;
+
 impl Repeat {
     /// An operation that has just had its first result.
     fn new(now_ms: u64, key: OrderKey, operation: &Operation, last: Outcome) -> Self {
@@ -32,15 +36,24 @@ impl Repeat {
 }
 
 impl Executor {
-    /// Gives a service that has ended in order some time to return. Its most frequent monitor runs after that.
+    /// Gives a service some time to return, or what it needs. Its most frequent monitor runs after that.
     pub fn spare_monitors(&mut self, now_ms: u64, resource: &str) {
+        self.spare(now_ms, resource, GRACE_MS);
+    }
+
+    /// The same for a service that was told to end. It is left to its regular monitors, unless those are rare.
+    pub fn spare_stopped(&mut self, now_ms: u64, resource: &str) {
+        self.spare(now_ms, resource, WORK_MS);
+    }
+
+    fn spare(&mut self, now_ms: u64, resource: &str, monitor_within_ms: u64) {
         let until_ms = now_ms.saturating_add(GRACE_MS);
         // A service that keeps ending does not get more time.
         let monitors = self.monitors_of(resource).filter(|(_, it)| it.spared_until_ms <= now_ms);
         for (at, (_, repeat)) in monitors.enumerate() {
             repeat.spared_until_ms = until_ms;
             if at == 0 {
-                repeat.next_at_ms = repeat.next_at_ms.min(until_ms);
+                repeat.next_at_ms = repeat.next_at_ms.min(now_ms.saturating_add(monitor_within_ms));
             }
         }
     }

@@ -105,9 +105,10 @@ impl Systemd {
     /// Calls `on_end` whenever a unit fails or becomes inactive. Never ends.
     pub(super) async fn watch(&self, kind: &str, on_end: impl Fn(Ending)) {
         let unit = unit::name(kind);
-        let on_state = |state: &str| match state {
-            "failed" => on_end(Ending::Abrupt),
-            "inactive" => on_end(Ending::InOrder),
+        // Many programs fail their units when they are told to stop.
+        let on_state = |state: &str, is_told_to_stop: bool| match state {
+            "failed" if !is_told_to_stop => on_end(Ending::Abrupt),
+            "failed" | "inactive" => on_end(Ending::InOrder),
             _ => {}
         };
         loop {

@@ -200,7 +200,7 @@ impl Watcher {
             }
             Some(Symptom::Ended(resource, Ending::InOrder)) if is_watched(&resource) => {
                 self.held_failures.alert(now_ms);
-                core.spare_monitors(now_ms, &resource);
+                core.spare_stopped(now_ms, &resource);
             }
             // A restart would fail until the interface is back, and the service could not return to this node.
             Some(removal @ Symptom::LinkRemoved { .. }) => {

@@ -71,6 +71,17 @@ fn a_service_that_has_ended_in_order_only_fails_if_it_stays_away() {
 }
 
 #[test]
+fn a_service_that_was_stopped_by_hand_is_left_to_its_regular_monitor() {
+    let mut rig = monitoring();
+    rig.executor.spare_stopped(rig.now_ms, "db");
+    rig.now_ms += 29_000;
+    assert_eq!(rig.input(Input::Tick).runs, []);
+    rig.now_ms += 1_000;
+    let regular = rig.input(Input::Tick).runs[0].run;
+    assert_eq!(reports(&rig.end(regular, not_running())).len(), 1);
+}
+
+#[test]
 fn a_failed_health_check_fails_the_monitor_until_it_passes() {
     let mut rig = monitoring();
     let check = |rig: &mut Rig, failure: Option<&str>| {

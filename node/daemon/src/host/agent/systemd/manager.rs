@@ -276,11 +276,12 @@ impl Manager {
         Err(ManagerError::Disconnected)
     }
 
-    /// Passes on each `ActiveState` that a unit announces, until the connection ends.
+    /// Passes on each `ActiveState` that a unit announces, and whether a job has told the unit to stop, until the
+    /// connection ends.
     pub(super) async fn follow_state(
         &self,
         unit: &str,
-        on_state: impl Fn(&str),
+        on_state: impl Fn(&str, bool),
     ) -> Result<Infallible, ManagerError> {
         /// The interface, its changed properties, and those that have to be read again.
         type Changes = (String, BTreeMap<String, OwnedVariant>, Vec<String>);
@@ -288,12 +289,18 @@ impl Manager {
         let connection = self.connection().await?;
         let changes = signals(&connection, path.as_str(), PROPERTIES, "PropertiesChanged");
         let mut changes = changes.await.map_err(read_error)?;
+        let mut is_told_to_stop = false;
         while let Some(signal) = changes.next().await {
-            let changed = signal.map_err(read_error)?.body().deserialize::<Changes>().ok();
-            let state = changed.and_then(|(_, mut all, _)| all.remove("ActiveState"));
-            if let Some(Ok(state)) = state.map(String::try_from) {
-                on_state(&state);
-            }
+            let changed = signal.map_err(read_error)?.body().deserialize::<Changes>();
+            let Ok((_, mut all, _)) = changed else { continue };
+            let Some(Ok(state)) = all.remove("ActiveState").map(String::try_from) else { continue };
+            let job = all.remove("Job").map(<(u32, OwnedObjectPath)>::try_from);
+            is_told_to_stop = match state.as_str() {
+                "deactivating" => matches!(job, Some(Ok((1.., _)))),
+                "failed" | "inactive" => is_told_to_stop,
+                _ => false,
+            };
+            on_state(&state, is_told_to_stop);
         }
         Err(ManagerError::Disconnected)
     }
