@@ -1,9 +1,11 @@
 //! Looks ahead: where the plans for a CIB lead.
 
+use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::value::Score;
 use lockstep_engine::{Cluster, Input, plan};
 
 use crate::cluster::nodes::unsteady::hindered;
@@ -37,9 +39,17 @@ pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
         let is_service = resource.agent().is_some() && !resource.fence_device;
         let Some(node) = draft.resource[id].node.filter(|_| is_service) else { continue };
         let present = if seen.active_on.contains(&node) { seen.role } else { Role::Stopped };
+        let is_healthy = present > Role::Stopped && !seen.failed;
+        let mut required =
+            draft.of(id).iter().map(|it| &draft.actions[*it]).filter(|it| !it.optional);
+        let is_interrupted =
+            is_healthy && required.any(|it| matches!(it.task, Task::Stop | Task::Demote));
+        let is_pinned =
+            is_healthy && draft.resource[id].allowed.score(node) == Some(Score::INFINITY);
         let node = state.nodes[node].name.as_str();
         let is_hindered = hindered.contains(node);
-        prospects.add(resource.printable_id(), Instance { node, role, present, is_hindered });
+        let instance = Instance { node, role, present, is_hindered, is_interrupted, is_pinned };
+        prospects.add(resource.printable_id(), instance);
     }
     Some(prospects)
 }

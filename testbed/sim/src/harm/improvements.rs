@@ -80,7 +80,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         page: "operate/half-broken.md#a-service-that-keeps-failing",
         source: "node/model/src/cluster/nodes/failing.rs",
         benefit: "a service leaves a node on which it keeps failing",
-        harm: "if the cause is outside, it tries each node once, with the services that run with it",
+        harm: "if the cause is outside, it tries each node once, with the services that run with it; if one of those fails to stop, its node is fenced",
         switch: WARN,
         is_compared: true,
     },

@@ -92,8 +92,10 @@ impl Doubt {
 }
 
 impl Answer {
-    fn of(outcome: &Outcome) -> Self {
+    fn of(probe: &GraphAction, outcome: &Outcome) -> Self {
+        let is_promotable = meta(probe, "promoted_max").is_some();
         match (outcome.status, outcome.code.effective()) {
+            (Status::Done, ResultCode::RUNNING_PROMOTED) if is_promotable => Self::Running,
             (Status::Done, ResultCode::OK) => Self::Running,
             (Status::Done, ResultCode::NOT_RUNNING | ResultCode::NOT_INSTALLED)
             | (Status::NotInstalled, _) => Self::Absent,
@@ -112,6 +114,13 @@ impl Migrations {
             answers: BTreeMap::new(),
         };
         self.inquiries.insert(resource.to_owned(), inquiry);
+    }
+
+    /// Has any resource looked for before its next start.
+    pub(in crate::cluster) fn doubt_absence(&mut self, plans: &Plans, name: &str) {
+        if !self.inquiries.contains_key(name) {
+            self.open_inquiry(plans, name, Doubt::Stopped);
+        }
     }
 
     /// Takes in a failure of a recurring monitor. An agent may also report an error for a resource that is just leaving.
@@ -266,7 +275,7 @@ impl Migrations {
             && is_probe(action)
             && is_valid
         {
-            inquiry.answers.insert(node.to_owned(), Answer::of(outcome));
+            inquiry.answers.insert(node.to_owned(), Answer::of(action, outcome));
         }
     }
 

@@ -1,8 +1,9 @@
 //! Keeps a service off the nodes on which it keeps failing, as far as that does no harm.
 //!
 //! The defaults of a new cluster are its own choice, and not an operator's. So their threshold bans no node that a service
-//! needs or runs well on: a failure on every node has its cause outside. Their timeout lets no failure expire if a
-//! service would move because of that. A service that has never answered its health check gets the same care.
+//! needs or runs well on: a failure on every node has its cause outside. It moves no primary, and nothing that an
+//! operator has pinned. Their timeout lets no failure expire if a service would move or restart because of that. A
+//! service that has never answered its health check gets the same care.
 //!
 //! A banned instance of a clone just stops, and a replica cannot return without an operator. So an instance is only banned
 //! if that moves a primary or another service away from it.
@@ -54,9 +55,16 @@ pub(in crate::cluster) struct Change {
     to: Option<String>,
 }
 
+/// The end of the failures of a resource on a node.
+pub(in crate::cluster) struct Expiry {
+    change: Change,
+    /// The resource, if it is banned from that node and works nowhere.
+    retried: Option<String>,
+}
+
 /// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
 /// let them expire.
-pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<Change> {
+pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<Expiry> {
     let corrected = remove_corrections(&mut cib.xml);
     let all = notable_failures(cib, now);
     let read = || lockstep_engine::Cluster::read(cib, now).ok();
@@ -80,7 +88,9 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<C
         };
         let expiry = (is_timeout_preset && failures.has_expired(now)).then(|| failures.expiry(now));
         ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
-        expiries.extend(expiry);
+        let is_retry = failures.count >= failures::INFINITY && !failures.works_in(&read.state);
+        let retried = is_retry.then(|| failures.resource.clone());
+        expiries.extend(expiry.map(|change| Expiry { change, retried }));
         let Some(ban) = ban else { continue };
         // The end of a ban that is in force could move a healthy service back.
         let is_in_force = match failures.standing(&read.state) {
@@ -97,7 +107,12 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<C
             None => bans_of_instances.push((ban, is_in_force)),
         }
     }
-    make_harmless(cib, &bans, now, Prospects::keep_the_services_of);
+    if !bans.is_empty() {
+        let before = cib.prospects(now);
+        make_harmless(cib, &Vec::from_iter(&bans), now, |after| {
+            after.keep_the_services_of(&before) && after.keep_the_anchors_of(&before)
+        });
+    }
     ban_instances(cib, &bans_of_instances, now);
     expiries
 }
@@ -121,27 +136,42 @@ fn ban_instances(cib: &mut Cib, bans: &[(Change, bool)], now: Timestamp) {
     }
 }
 
-/// Lets the failures expire whose end moves no service.
-pub(in crate::cluster) fn expire_failures(cib: &mut Cib, expiries: &[Change], now: Timestamp) {
-    make_harmless(cib, expiries, now, Prospects::keep_the_places_of);
-}
-
-/// Makes as many changes as the services allow, and prefers the first ones.
-fn make_harmless(
+/// Lets the failures expire whose end interrupts no service. Returns the services that only start because of that.
+pub(in crate::cluster) fn expire_failures(
     cib: &mut Cib,
-    changes: &[Change],
+    expiries: &[Expiry],
     now: Timestamp,
-    is_harmless: fn(&Prospects, &Prospects) -> bool,
-) {
-    if changes.is_empty() {
-        return;
+) -> Vec<String> {
+    if expiries.is_empty() {
+        return Vec::new();
     }
     let before = cib.prospects(now);
-    let mut open = vec![changes];
+    let changes = Vec::from_iter(expiries.iter().map(|it| &it.change));
+    let after = make_harmless(cib, &changes, now, |after| after.keep_the_places_of(&before));
+    let Some(after) = after else { return Vec::new() };
+    // If this attempt fails, the engine would take any other node that is open, and move healthy services there.
+    for Expiry { change, retried } in expiries {
+        if retried.as_ref().is_some_and(|service| !after.have_place(service, &change.node)) {
+            change.undo(&mut cib.xml);
+        }
+    }
+    after.new_services(&before).cloned().collect()
+}
+
+/// Makes as many changes as the services allow, and prefers the first ones. Returns the prospects, if it has made any.
+fn make_harmless(
+    cib: &mut Cib,
+    changes: &[&Change],
+    now: Timestamp,
+    is_harmless: impl Fn(&Prospects) -> bool,
+) -> Option<Prospects> {
+    let (mut open, mut latest) = (vec![changes], None);
     for _ in 0..TRIALS {
-        let Some(part) = open.pop() else { return };
+        let Some(part) = open.pop() else { break };
         part.iter().for_each(|change| change.make(&mut cib.xml));
-        if is_harmless(&cib.prospects(now), &before) {
+        let prospects = cib.prospects(now);
+        if is_harmless(&prospects) {
+            latest = Some(prospects);
             continue;
         }
         part.iter().for_each(|change| change.undo(&mut cib.xml));
@@ -150,6 +180,7 @@ fn make_harmless(
             open.extend([second, first]);
         }
     }
+    latest
 }
 
 /// The attributes that count or date failures, each with its node.
@@ -231,6 +262,13 @@ impl Failures {
             Some(true) => Standing::Failed,
             None => Standing::Absent,
         }
+    }
+
+    fn works_in(&self, state: &State) -> bool {
+        let instances = state.resources.enumerate().filter(|(_, it)| self.concern(it));
+        instances
+            .map(|(id, _)| &state.resource_states[id])
+            .any(|seen| !seen.active_on.is_empty() && !seen.failed && !seen.start_pending)
     }
 
     fn has_expired(&self, now: Timestamp) -> bool {

@@ -10,6 +10,10 @@ pub struct Prospects {
     services: BTreeMap<String, Prospect>,
     /// The service, the node and the role of each instance.
     places: BTreeSet<(String, String, Role)>,
+    /// The healthy instances that are stopped or demoted, also for a restart, by service and node.
+    interrupted: BTreeSet<(String, String)>,
+    /// The healthy instances that an infinite score holds on their nodes.
+    pinned: BTreeSet<(String, String)>,
     /// The number of instances that stay where they are.
     pub(crate) kept: usize,
     /// The number of primaries that stay where they are.
@@ -39,15 +43,22 @@ pub(crate) struct Instance<'n> {
     pub(crate) present: Role,
     /// Whether a start or a promotion on that node may fail.
     pub(crate) is_hindered: bool,
+    /// Whether it is healthy on that node, and is stopped or demoted there.
+    pub(crate) is_interrupted: bool,
+    /// Whether it is healthy on that node, and has an infinite score there.
+    pub(crate) is_pinned: bool,
 }
 
 impl Prospects {
     pub(crate) fn add(&mut self, service: &str, instance: Instance<'_>) {
-        let Instance { node, role, present, is_hindered } = instance;
+        let Instance { node, role, present, is_hindered, is_interrupted, is_pinned } = instance;
         if role <= Role::Stopped {
             return;
         }
         self.places.insert((service.to_owned(), node.to_owned(), role));
+        let place = || (service.to_owned(), node.to_owned());
+        self.interrupted.extend(is_interrupted.then(place));
+        self.pinned.extend(is_pinned.then(place));
         self.kept += usize::from(present > Role::Stopped);
         self.kept_primaries += usize::from(role.min(present) == Role::Promoted);
         let known = self.services.entry(service.to_owned()).or_default();
@@ -58,7 +69,7 @@ impl Prospects {
         }
     }
 
-    /// Whether each instance gets the same node as before, and no lower role. No instance joins a primary, because its
+    /// Whether each instance gets the same node as before, no lower role, and no restart. No instance joins a primary, because its
     /// agent could give it the higher score.
     pub(crate) fn keep_the_places_of(&self, before: &Self) -> bool {
         let has_primary = |service| {
@@ -69,6 +80,24 @@ impl Prospects {
         ended.all(|(service, node, _)| {
             self.places.contains(&(service.clone(), node.clone(), Role::Promoted))
         }) && !begun.any(|(service, ..)| has_primary(service))
+            && self.interrupted.is_subset(&before.interrupted)
+    }
+
+    /// Whether a service gets an instance on a node.
+    pub(crate) fn have_place(&self, service: &str, node: &str) -> bool {
+        let first = (service.to_owned(), node.to_owned(), Role::Stopped);
+        self.places.range(first..).next().is_some_and(|it| it.0 == service && it.1 == node)
+    }
+
+    /// The services that had no instance before.
+    pub(crate) fn new_services(&self, before: &Self) -> impl Iterator<Item = &String> {
+        self.services.keys().filter(|service| !before.services.contains_key(*service))
+    }
+
+    /// Whether each primary and each pinned instance stays on its node.
+    pub(crate) fn keep_the_anchors_of(&self, before: &Self) -> bool {
+        self.kept_primaries >= before.kept_primaries
+            && before.pinned.iter().all(|(service, node)| self.have_place(service, node))
     }
 
     /// Whether an instance gets a node or a role that none of its service had before.

@@ -138,7 +138,10 @@ impl Cluster {
         if CurePolicy::of(&self.cib) == CurePolicy::Act {
             self.avoid_marked_nodes(&emptied, now);
         }
-        expire_failures(&mut self.cib, &expiries, now);
+        // An operator may have started a failed service by hand, and has not asked for this attempt.
+        for service in expire_failures(&mut self.cib, &expiries, now) {
+            self.migrations.doubt_absence(&self.plans, &service);
+        }
     }
 }
 

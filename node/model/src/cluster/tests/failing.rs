@@ -4,8 +4,8 @@ use lockstep_engine::parse::{Document, Limits};
 
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::status::failures;
-use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;
+use crate::controller::testing::{ROUND_MS, Sim};
 use crate::edit;
 use crate::executor::Input;
 
@@ -181,4 +181,94 @@ fn an_instance_that_keeps_failing_is_only_banned_if_that_moves_something_and_lea
         let [_, instances] = fail_instance(&mut sim, "n2");
         assert!(instances.split(' ').count() >= 2, "{is_promotable}: {instances}");
     }
+}
+
+/// Adds a service, and constraints.
+fn with_service(name: &str, constraints: &str) -> String {
+    let service = format!(
+        r#"<primitive id="{name}" class="ocf" provider="lockstep" type="Dummy"><operations>
+        <op id="op-{name}" name="monitor" interval="10s"/></operations></primitive></resources><constraints>{constraints}"#
+    );
+    CIB.replace("</resources><constraints>", &service)
+}
+
+const WEB_WITH_DISK: &str =
+    r#"<rsc_colocation id="with" rsc="web" with-rsc="disk" score="INFINITY"/>"#;
+
+fn fail_everywhere(sim: &mut Sim) {
+    sim.codes.extend(["start web on n1", "start web on n2", "start web on n3"].map(|it| (it, 1)));
+    fail(sim, 1);
+    assert_eq!(runs_on(sim, "web"), [""; 0]);
+    sim.forget_operations();
+}
+
+fn operations(sim: &Sim, part: &str) -> usize {
+    (0..3).flat_map(|at| sim.operations(at)).filter(|it| it.contains(part)).count()
+}
+
+#[test]
+fn an_expiry_starts_no_service_beside_one_that_was_started_by_hand() {
+    for node in ["n1", "n2", "n3"] {
+        let mut sim = serving(|_| {});
+        fail_everywhere(&mut sim);
+        sim.codes.clear();
+        sim.services.insert((node.into(), "web".into()));
+        for _ in 0..EXPIRY_MS / ROUND_MS {
+            sim.run(ROUND_MS);
+            assert!(runs_on(&sim, "web").len() <= 1, "{node}");
+        }
+        assert_eq!(runs_on(&sim, "web").len(), 1, "{node}");
+    }
+}
+
+#[test]
+fn attempts_after_an_expiry_interrupt_no_healthy_service() {
+    let avoids = r#"<rsc_colocation id="apart" rsc="disk" with-rsc="web" score="-INFINITY"/>
+        <rsc_location id="only" rsc="disk" node="n1" score="-INFINITY"/>
+        <rsc_location id="there" rsc="disk" node="n3" score="-INFINITY"/>"#;
+    for (constraints, start_ms) in [(WEB_WITH_DISK, 0), (WEB_WITH_DISK, 3_000), (avoids, 0)] {
+        let mut sim = serving_from(&with_service("disk", constraints), |_| {});
+        fail_everywhere(&mut sim);
+        sim.durations_ms.extend(["start web on n1", "start web on n3"].map(|it| (it, start_ms)));
+        sim.run(2 * EXPIRY_MS);
+        assert!(operations(&sim, "start web") > 0, "{constraints}");
+        assert_eq!(operations(&sim, "stop disk"), 0, "{constraints} {start_ms}");
+        sim.codes.clear();
+        sim.run(EXPIRY_MS);
+        assert_eq!(runs_on(&sim, "web").len(), 1, "{constraints}");
+    }
+}
+
+#[test]
+fn an_instance_is_not_tried_again_if_that_restarts_another_clone() {
+    let clones = String::from_iter(["base", "top"].map(|name| {
+        format!(
+            r#"<clone id="{name}s"><primitive id="{name}" class="ocf" provider="lockstep" type="Dummy"><operations>
+            <op id="op-{name}" name="monitor" interval="10s"/></operations></primitive></clone>"#
+        )
+    }));
+    let order = r#"</resources><constraints><rsc_order id="then" first="bases" then="tops"/>"#;
+    let mut sim =
+        serving_from(&CIB.replace("</resources><constraints>", &(clones + order)), |_| {});
+    sim.codes.insert("start base on n3", 1);
+    let (resource, failure) = ("base".to_owned(), Some("it has crashed".to_owned()));
+    sim.step_node("n3", Input::Checked { resource, failure });
+    sim.run(15_000);
+    assert_eq!(runs_on(&sim, "base"), ["n1", "n2"]);
+    sim.forget_operations();
+    sim.run(EXPIRY_MS);
+    assert_eq!(operations(&sim, "stop top"), 0);
+}
+
+#[test]
+fn the_default_threshold_moves_neither_a_primary_nor_a_pinned_service() {
+    let pin = r#"<rsc_location id="pin" rsc="disk" node="n1" score="INFINITY"/>"#;
+    let beside_disk =
+        |more| serving_from(&with_service("disk", &format!("{WEB_WITH_DISK}{more}")), |_| {});
+    assert_eq!(fail(&mut beside_disk(""), 4), "1112");
+    assert_eq!(fail(&mut beside_disk(pin), 4), "1111");
+    let mut sim = with_clone(true);
+    sim.forget_operations();
+    assert_eq!(fail(&mut sim, 4), "1111");
+    assert_eq!(operations(&sim, "demote"), 0);
 }
