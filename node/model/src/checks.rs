@@ -452,3 +452,43 @@ pub(crate) fn says_off(cib: &Document, device: &str, target: &str) -> bool {
     let finding = Finding { subject, verdict: Verdict::SaysOff };
     as_sent(cib).any(|(_, report)| report.findings.contains(&finding))
 }
+
+#[cfg(test)]
+mod tests {
+    use lockstep_engine::parse::Limits;
+
+    use super::*;
+
+    fn report(verdict: Option<&Verdict>) -> String {
+        let subject = Subject::Service { resource: "db".into() };
+        let findings = Vec::from_iter(verdict.map(|it| Finding { subject, verdict: it.clone() }));
+        let text = serde_json::to_string(&Report { findings, ..Report::default() }).unwrap();
+        format!(
+            "<attributes_held_back><nvpair name='{REPORT}' value='{text}'/></attributes_held_back>"
+        )
+    }
+
+    #[test]
+    fn a_failed_validation_only_counts_if_it_has_passed_where_the_service_runs() {
+        let invalid = Verdict::Invalid { code: 6, why: "no URL".into() };
+        let unchecked = Verdict::Unchecked { why: "it needs disk".into() };
+        let agent = "id='db' class='systemd' type='db'";
+        let up = "in_ccm='true' crmd='online' join='member'";
+        for (on_host, counts) in [(None, true), (Some(&invalid), false), (Some(&unchecked), false)]
+        {
+            let xml = format!(
+                "<cib validate-with='pacemaker-4.0' have-quorum='1'><configuration><crm_config/>
+                <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>
+                <resources><primitive {agent}/></resources><constraints/></configuration><status>
+                <node_state id='1' uname='n1' {up}>{}<lrm id='1'><lrm_resources><lrm_resource {agent}>
+                <lrm_rsc_op id='db_last_0' operation='start' interval='0' call-id='1' rc-code='0' op-status='0'/>
+                </lrm_resource></lrm_resources></lrm></node_state>
+                <node_state id='2' uname='n2' {up}>{}</node_state></status></cib>",
+                report(on_host),
+                report(Some(&invalid))
+            );
+            let cib = Document::parse(xml.as_bytes(), &Limits::default()).unwrap();
+            assert_eq!(reports(&cib)["n2"].findings[0].verdict.is_defect(), counts, "{on_host:?}");
+        }
+    }
+}

@@ -176,3 +176,17 @@ fn a_manifest_is_verified_and_simulated_without_a_cluster() {
     cluster.ends(&alone("simulate -x new.toml -X"), 64, "would overwrite the manifest");
     cluster.ends("CIB_file=state.xml lockstep config apply new.toml --check", 2, "site: starts on");
 }
+
+#[test]
+fn status_names_the_restart_that_the_end_of_a_maintenance_brings() {
+    let cluster = exported();
+    cluster.ok("lockstep resource create mail ocf:lockstep:Dummy state=$PWD/old --wait");
+    cluster.ok("lockstep node maintenance n1 n2 --wait");
+    cluster.ok("lockstep resource update mail state=$PWD/new");
+    cluster.until("lockstep status | grep 'A restart of mail is put off'");
+    cluster.ok("lockstep node ready n1 n2 --wait && test -e new");
+    cluster.ok("lockstep option set maintenance-mode=true --wait");
+    cluster
+        .ok("! lockstep status | grep 'put off' && lockstep resource update mail state=$PWD/old");
+    cluster.until("lockstep status | grep 'A restart of mail is put off'");
+}

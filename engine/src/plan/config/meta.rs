@@ -35,7 +35,7 @@ pub(super) struct MetaReader<'a, 'd> {
 
 impl MetaReader<'_, '_> {
     pub(super) fn read(&mut self, traits: ResourceTraits) -> Meta {
-        let in_maintenance = self.options.maintenance_mode || self.is_true("maintenance");
+        let in_maintenance = self.is_true("maintenance") || self.options.maintenance_mode;
         // A guest's connection moves with its launcher, that of a remote host on its own.
         let movable = traits.remote_connection && self.get("container").is_none();
         let failure_timeout_ms = i64::from(value::interval_ms(self.get("failure-timeout")));

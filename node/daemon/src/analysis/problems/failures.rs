@@ -115,10 +115,16 @@ fn described(
         _ => past.first_failure(&latest.key, &latest.node, counted_on(seen, name, &latest.node)),
     };
     let problem = Problem::new(severity, format!("{name} {what}{outcome}")).because(&why);
+    let has_left = !running.is_empty() && nodes.iter().any(|node| !running.contains(node));
+    let then = if has_left {
+        ". This may then move it back, and restart what depends on it"
+    } else {
+        ", then"
+    };
     let problem = problem
         .of(name)
         .helped_by(format!("lockstep resource cleanup {name}"))
-        .advised(format!("see `lockstep resource log {name}`, fix the cause, then:"));
+        .advised(format!("see `lockstep resource log {name}`, fix the cause{then}:"));
     Problem { nodes, affects, since, latest: latest.at, ..problem }
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_base::text::listed;
+use lockstep_base::text::{listed, some_of};
+use lockstep_engine::action::{Need, Task};
 use lockstep_engine::config::{Role, Variant};
-use lockstep_engine::id::ResourceId;
+use lockstep_engine::id::{ActionId, ResourceId};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
@@ -29,6 +30,7 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
 fn problems(seen: &Seen<'_>) -> Vec<Problem> {
     let mut found = cluster_wide(seen);
     found.extend(moves(seen));
+    found.extend(deferred_restarts(seen));
     let resources = places::section(seen.cib, &["configuration", "resources"]);
     let elements = resources.into_iter().flat_map(|e| seen.cib.descendants(e));
     for element in elements.filter(|e| edit::is_resource(seen.cib, *e)) {
@@ -52,6 +54,24 @@ fn problems(seen: &Seen<'_>) -> Vec<Problem> {
         }
     }
     found
+}
+
+/// The services whose changed parameters only wait for the end of a maintenance.
+fn deferred_restarts(seen: &Seen<'_>) -> Option<Problem> {
+    let (state, draft) = (&seen.cluster.state, &seen.decided.transition.draft);
+    let is_changed = |id: &ActionId| {
+        let action = &draft.actions[*id];
+        action.task == Task::Start && action.need == Some(Need::DefinitionChanged)
+    };
+    let waiting = state.resources.enumerate().filter(|(id, _)| {
+        !state.resource_states[*id].managed && draft.of(*id).iter().any(is_changed)
+    });
+    let names = Vec::from_iter(BTreeSet::from_iter(waiting.map(|(_, it)| it.config_id.clone())));
+    (!names.is_empty()).then(|| {
+        Problem::new(Severity::Notice, format!("A restart of {} is put off", some_of(&names))).because(
+            "the parameters have changed. It follows once that is managed again, with what depends on it",
+        )
+    })
 }
 
 /// The option of a resource. A default is shown on the primitives for which nothing else sets it.

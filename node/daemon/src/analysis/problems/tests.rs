@@ -80,7 +80,7 @@ fn failed(task: &str, code: i32, said: &str) -> String {
         r#"<lrm_resource id="web" class="ocf" provider="pacemaker" type="Dummy"><lrm_rsc_op id="web_last_failure_0"
         operation_key="web_{task}_0" operation="{task}" transition-key="1:1:0:x" transition-magic="0:{code};1:1:0:x"
         exit-reason="{said}" on_node="n1" call-id="3" rc-code="{code}" op-status="0" interval="0"
-        last-rc-change="{at}"/></lrm_resource>"#
+        last-rc-change="{at}" op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/></lrm_resource>"#
     )
 }
 
@@ -619,8 +619,7 @@ fn a_service_that_another_one_keeps_from_stopping_is_named_with_what_that_means(
     );
     let monitor = r#"<lrm_rsc_op id="web_monitor_5000" operation_key="web_monitor_5000" operation="monitor"
         transition-key="2:1:0:x" transition-magic="0:0;2:1:0:x" call-id="4" rc-code="0" op-status="0" interval="5000"/>"#;
-    let started =
-        done("start").replace("call-id", r#"op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" call-id"#);
+    let started = done("start");
     let swapped = started.replace("Dummy", "Other");
     let watched = swapped.replace("</lrm_resource>", &format!("{monitor}</lrm_resource>"));
     for (web, expected) in [

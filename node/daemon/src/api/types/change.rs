@@ -278,6 +278,7 @@ pub struct DisableRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RenameRequest {
     /// The new names, by the old ones. They take effect together.
+    #[schema(value_type = std::collections::BTreeMap<Name, Name>)]
     pub names: std::collections::BTreeMap<String, String>,
     /// Version of the configuration that is meant, for example `0.12`; by default any.
     #[serde(default)]
