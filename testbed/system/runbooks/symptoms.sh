@@ -38,6 +38,11 @@ reload_nginx
 recovers unit pkill -KILL nginx
 on n1 systemctl daemon-reexec
 recovers unit systemctl stop nginx
+say "a health check leaves the operator its warm-up"
+on n1 lockstep resource update unit --option lockstep-health-check=http://localhost/ --wait >/dev/null
+await on n1 grep -q lockstep-health-check /var/log/nginx/access.log
+on n1 sh -c 'systemctl stop nginx; sleep 10; systemctl start nginx'
+! has_failed unit || fail "the work has counted as a failure"
 on n1 lockstep resource delete unit --force >/dev/null
 
 say "an operator stops a unit, works, and starts it again; the stop fails that unit, as with Java"

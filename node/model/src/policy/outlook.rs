@@ -10,7 +10,7 @@ use lockstep_engine::{Cluster, Input, plan};
 
 use crate::cluster::nodes::unsteady::hindered;
 use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
-use crate::cluster::plans::prospects::{Instance, Prospects};
+use crate::cluster::plans::prospects::{Course, Instance, Prospects};
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.
 pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
@@ -39,17 +39,25 @@ pub(super) fn prospects(cib: &Document, now: Timestamp) -> Option<Prospects> {
         let is_service = resource.agent().is_some() && !resource.fence_device;
         let Some(node) = draft.resource[id].node.filter(|_| is_service) else { continue };
         let present = if seen.active_on.contains(&node) { seen.role } else { Role::Stopped };
-        let is_healthy = present > Role::Stopped && !seen.failed;
-        let mut required =
-            draft.of(id).iter().map(|it| &draft.actions[*it]).filter(|it| !it.optional);
-        let is_interrupted =
-            is_healthy && required.any(|it| matches!(it.task, Task::Stop | Task::Demote));
-        let is_pinned =
-            is_healthy && draft.resource[id].allowed.score(node) == Some(Score::INFINITY);
+        let does = |task: Task| {
+            let mut actions = draft.of(id).iter().map(|it| &draft.actions[*it]);
+            actions.any(|it| it.task == task && !it.optional && it.runnable)
+        };
+        let course = if present <= Role::Stopped && does(Task::Start) {
+            Course::Begins
+        } else if present <= Role::Stopped || seen.failed {
+            Course::Unsettled
+        } else if does(Task::Stop) || does(Task::Demote) {
+            Course::Interrupted
+        } else if draft.resource[id].allowed.score(node) == Some(Score::INFINITY) {
+            Course::Pinned
+        } else {
+            Course::Stays
+        };
         let node = state.nodes[node].name.as_str();
         let is_hindered = hindered.contains(node);
-        let instance = Instance { node, role, present, is_hindered, is_interrupted, is_pinned };
-        prospects.add(resource.printable_id(), instance);
+        prospects
+            .add(resource.printable_id(), Instance { node, role, present, is_hindered, course });
     }
     Some(prospects)
 }

@@ -89,7 +89,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         page: "operate/half-broken.md#a-service-that-keeps-failing",
         source: "node/model/src/cluster/nodes/failing.rs",
         benefit: "a service whose start has failed everywhere is tried again",
-        harm: "it also ends the effect of `on-fail=stop`",
+        harm: "it also ends the effect of `on-fail=stop`; if an attempt fails and so does its stop, the node is fenced",
         switch: "`failure-timeout=0`",
         is_compared: true,
     },

@@ -200,6 +200,7 @@ impl Watcher {
             }
             Some(Symptom::Ended(resource, Ending::InOrder)) if is_watched(&resource) => {
                 self.held_failures.alert(now_ms);
+                self.health_checks.begin_again(&resource);
                 core.spare_stopped(now_ms, &resource);
             }
             // A restart would fail until the interface is back, and the service could not return to this node.

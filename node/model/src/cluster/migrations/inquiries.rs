@@ -6,6 +6,8 @@
 //! So an *inquiry* probes it on all nodes. The probes join the next plan like actions of an earlier one, which withholds
 //! the engine's recovery. The history keeps the failure meanwhile, so every other rule assumes the worst. If exactly one
 //! node has the resource, the history is corrected. Otherwise the recovery goes ahead. Decision 21 has the reasons.
+//!
+//! Any other resource gets an inquiry if the default `failure-timeout` is about to start it.
 
 mod departures;
 #[cfg(test)]
@@ -106,21 +108,13 @@ impl Answer {
 
 impl Migrations {
     fn open_inquiry(&mut self, plans: &Plans, resource: &str, doubt: Doubt) {
-        let inquiry = Inquiry {
-            doubt,
-            after: plans.planned,
-            round: 1,
-            insists: false,
-            answers: BTreeMap::new(),
-        };
-        self.inquiries.insert(resource.to_owned(), inquiry);
+        self.inquiries.insert(resource.to_owned(), Inquiry::new(doubt, plans.planned));
     }
 
-    /// Has any resource looked for before its next start.
+    /// While a plan is being made: has any resource looked for before its next start.
     pub(in crate::cluster) fn doubt_absence(&mut self, plans: &Plans, name: &str) {
-        if !self.inquiries.contains_key(name) {
-            self.open_inquiry(plans, name, Doubt::Stopped);
-        }
+        let inquiry = Inquiry::new(Doubt::Stopped, plans.planned.saturating_sub(1));
+        self.inquiries.entry(name.to_owned()).or_insert(inquiry);
     }
 
     /// Takes in a failure of a recurring monitor. An agent may also report an error for a resource that is just leaving.
@@ -446,6 +440,10 @@ pub(in crate::cluster) struct Finding {
 pub(in crate::cluster) type Probes = BTreeMap<String, GraphAction>;
 
 impl Inquiry {
+    fn new(doubt: Doubt, after: u64) -> Self {
+        Self { doubt, after, round: 1, insists: false, answers: BTreeMap::new() }
+    }
+
     /// Whether the probe of a node has failed, and the node still counts as empty.
     fn overlooks(&self, node: &str) -> bool {
         !self.insists

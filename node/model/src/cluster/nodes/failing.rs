@@ -1,14 +1,15 @@
 //! Keeps a service off the nodes on which it keeps failing, as far as that does no harm.
 //!
 //! The defaults of a new cluster are its own choice, and not an operator's. So their threshold bans no node that a service
-//! needs or runs well on: a failure on every node has its cause outside. It moves no primary, and nothing that an
-//! operator has pinned. Their timeout lets no failure expire if a service would move or restart because of that. A
+//! needs or runs well on: a failure on every node has its cause outside. It moves no primary, no pinned service, and
+//! nothing on another node. Their timeout lets no failure expire if a service would move or restart because of that. A
 //! service that has never answered its health check gets the same care.
 //!
 //! A banned instance of a clone just stops, and a replica cannot return without an operator. So an instance is only banned
 //! if that moves a primary or another service away from it.
 //!
-//! Each plan decides this again. It leaves the real failures alone, and adds attributes that the engine counts with them.
+//! Each plan decides this again. It adds attributes that the engine counts with the real failures. Only a retry clears
+//! those itself.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,7 @@ use lockstep_engine::value::Score;
 use super::cure_policy::CurePolicy;
 use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::guarded;
-use crate::cluster::plans::prospects::Prospects;
+use crate::cluster::plans::prospects::{Course, Prospects};
 use crate::cluster::status::failures::{self, CORRECTION, TOP_UP};
 use crate::cluster::status::{self, attributes, base_name};
 use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};
@@ -40,6 +41,7 @@ struct Failures {
 }
 
 /// The state of a resource on a node on which it has failed.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Standing {
     /// It has been started there again.
     Works,
@@ -58,8 +60,11 @@ pub(in crate::cluster) struct Change {
 /// The end of the failures of a resource on a node.
 pub(in crate::cluster) struct Expiry {
     change: Change,
-    /// The resource, if it is banned from that node and works nowhere.
-    retried: Option<String>,
+    resource: String,
+    /// Whether the resource is stopped on that node.
+    is_absent: bool,
+    /// Whether it is banned from that node, and works nowhere.
+    is_retry: bool,
 }
 
 /// Bans services from the nodes that they can do without, and keeps failures from expiring. Returns the changes that
@@ -78,6 +83,13 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
         let is_preset = |name| is_preset(cib, &read.state, resource, name);
         let (is_soft, is_timeout_preset) =
             (is_preset("migration-threshold"), is_preset("failure-timeout"));
+        let (standing, is_fatal) =
+            (failures.standing(&read.state), failures.count >= failures::INFINITY);
+        if is_timeout_preset && is_fatal && standing == Standing::Works {
+            // An operator has started it there, and the probe before a retry has found it. The ban would stop it.
+            failures::clear(&mut cib.xml, &failures.node, &failures.resource, None);
+            continue;
+        }
         let threshold = threshold_for_moves(&read.state, resource);
         let ban = match threshold {
             _ if is_soft && (THRESHOLD..failures::INFINITY).contains(&failures.count) => {
@@ -88,12 +100,15 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
         };
         let expiry = (is_timeout_preset && failures.has_expired(now)).then(|| failures.expiry(now));
         ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
-        let is_retry = failures.count >= failures::INFINITY && !failures.works_in(&read.state);
-        let retried = is_retry.then(|| failures.resource.clone());
-        expiries.extend(expiry.map(|change| Expiry { change, retried }));
+        expiries.extend(expiry.map(|change| Expiry {
+            change,
+            resource: failures.resource.clone(),
+            is_absent: standing == Standing::Absent,
+            is_retry: is_fatal && !failures.works_in(&read.state),
+        }));
         let Some(ban) = ban else { continue };
         // The end of a ban that is in force could move a healthy service back.
-        let is_in_force = match failures.standing(&read.state) {
+        let is_in_force = match standing {
             Standing::Works => continue,
             Standing::Failed => false,
             Standing::Absent => {
@@ -109,8 +124,9 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
     }
     if !bans.is_empty() {
         let before = cib.prospects(now);
+        let nodes = BTreeSet::from_iter(bans.iter().map(|ban| ban.node.as_str()));
         make_harmless(cib, &Vec::from_iter(&bans), now, |after| {
-            after.keep_the_services_of(&before) && after.keep_the_anchors_of(&before)
+            after.keep_the_services_of(&before) && after.only_vacate(&nodes, &before)
         });
     }
     ban_instances(cib, &bans_of_instances, now);
@@ -149,13 +165,21 @@ pub(in crate::cluster) fn expire_failures(
     let changes = Vec::from_iter(expiries.iter().map(|it| &it.change));
     let after = make_harmless(cib, &changes, now, |after| after.keep_the_places_of(&before));
     let Some(after) = after else { return Vec::new() };
-    // If this attempt fails, the engine would take any other node that is open, and move healthy services there.
-    for Expiry { change, retried } in expiries {
-        if retried.as_ref().is_some_and(|service| !after.have_place(service, &change.node)) {
+    let begun = BTreeSet::from_iter(after.newly(Course::Begins, &before));
+    let mut is_retrying = false;
+    for Expiry { change, resource, is_absent, is_retry } in expiries {
+        let is_used = after.have_place(resource, &change.node);
+        if *is_retry && !is_used {
+            // If this attempt fails, the engine would take any other node that is open, and move healthy services there.
             change.undo(&mut cib.xml);
+        } else if *is_absent && is_used && begun.contains(resource) && change.is_made(cib) {
+            // The engine's own clearing would wait for the probes, and each plan until then would ask for more.
+            failures::clear(&mut cib.xml, &change.node, resource, None);
+            failures::forget_last(&mut cib.xml, &change.node, resource, None);
+            is_retrying = true;
         }
     }
-    after.new_services(&before).cloned().collect()
+    begun.into_iter().filter(|_| is_retrying).cloned().collect()
 }
 
 /// Makes as many changes as the services allow, and prefers the first ones. Returns the prospects, if it has made any.
@@ -306,6 +330,10 @@ impl Failures {
 impl Change {
     fn make(&self, cib: &mut Document) {
         attributes::set_transient(cib, &self.node, &self.name, self.to.as_deref());
+    }
+
+    fn is_made(&self, cib: &Document) -> bool {
+        attributes::transient(cib, &self.node, &self.name) == self.to.as_deref()
     }
 
     fn undo(&self, cib: &mut Document) {

@@ -10,10 +10,8 @@ pub struct Prospects {
     services: BTreeMap<String, Prospect>,
     /// The service, the node and the role of each instance.
     places: BTreeSet<(String, String, Role)>,
-    /// The healthy instances that are stopped or demoted, also for a restart, by service and node.
-    interrupted: BTreeSet<(String, String)>,
-    /// The healthy instances that an infinite score holds on their nodes.
-    pinned: BTreeSet<(String, String)>,
+    /// What happens to each instance, by service and node.
+    courses: BTreeMap<(String, String), Course>,
     /// The number of instances that stay where they are.
     pub(crate) kept: usize,
     /// The number of primaries that stay where they are.
@@ -43,22 +41,30 @@ pub(crate) struct Instance<'n> {
     pub(crate) present: Role,
     /// Whether a start or a promotion on that node may fail.
     pub(crate) is_hindered: bool,
-    /// Whether it is healthy on that node, and is stopped or demoted there.
-    pub(crate) is_interrupted: bool,
-    /// Whether it is healthy on that node, and has an infinite score there.
-    pub(crate) is_pinned: bool,
+    pub(crate) course: Course,
+}
+
+/// What a plan does to an instance on its next node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Course {
+    /// It has failed there, or its start has to wait for a later plan.
+    Unsettled,
+    Begins,
+    /// It is healthy, and is demoted or restarted.
+    Interrupted,
+    Stays,
+    /// It stays, and has an infinite score there.
+    Pinned,
 }
 
 impl Prospects {
     pub(crate) fn add(&mut self, service: &str, instance: Instance<'_>) {
-        let Instance { node, role, present, is_hindered, is_interrupted, is_pinned } = instance;
+        let Instance { node, role, present, is_hindered, course } = instance;
         if role <= Role::Stopped {
             return;
         }
         self.places.insert((service.to_owned(), node.to_owned(), role));
-        let place = || (service.to_owned(), node.to_owned());
-        self.interrupted.extend(is_interrupted.then(place));
-        self.pinned.extend(is_pinned.then(place));
+        self.courses.insert((service.to_owned(), node.to_owned()), course);
         self.kept += usize::from(present > Role::Stopped);
         self.kept_primaries += usize::from(role.min(present) == Role::Promoted);
         let known = self.services.entry(service.to_owned()).or_default();
@@ -80,24 +86,32 @@ impl Prospects {
         ended.all(|(service, node, _)| {
             self.places.contains(&(service.clone(), node.clone(), Role::Promoted))
         }) && !begun.any(|(service, ..)| has_primary(service))
-            && self.interrupted.is_subset(&before.interrupted)
+            && self.newly(Course::Interrupted, before).next().is_none()
     }
 
     /// Whether a service gets an instance on a node.
     pub(crate) fn have_place(&self, service: &str, node: &str) -> bool {
-        let first = (service.to_owned(), node.to_owned(), Role::Stopped);
-        self.places.range(first..).next().is_some_and(|it| it.0 == service && it.1 == node)
+        self.courses.contains_key(&(service.to_owned(), node.to_owned()))
     }
 
-    /// The services that had no instance before.
-    pub(crate) fn new_services(&self, before: &Self) -> impl Iterator<Item = &String> {
-        self.services.keys().filter(|service| !before.services.contains_key(*service))
+    /// The services with an instance that takes this course, and did not before.
+    pub(crate) fn newly(&self, course: Course, before: &Self) -> impl Iterator<Item = &String> {
+        let all = self.courses.iter().filter(move |(_, it)| **it == course);
+        all.filter(move |(place, _)| before.courses.get(*place) != Some(&course))
+            .map(|((service, _), _)| service)
     }
 
-    /// Whether each primary and each pinned instance stays on its node.
-    pub(crate) fn keep_the_anchors_of(&self, before: &Self) -> bool {
+    /// Whether healthy instances only leave these nodes, and none of them is a primary or pinned.
+    pub(crate) fn only_vacate(&self, nodes: &BTreeSet<&str>, before: &Self) -> bool {
+        let has_to_stay = |node: &str, course| match course {
+            Course::Pinned => true,
+            Course::Stays => !nodes.contains(node),
+            _ => false,
+        };
         self.kept_primaries >= before.kept_primaries
-            && before.pinned.iter().all(|(service, node)| self.have_place(service, node))
+            && before.courses.iter().all(|(place, course)| {
+                !has_to_stay(&place.1, *course) || self.courses.contains_key(place)
+            })
     }
 
     /// Whether an instance gets a node or a role that none of its service had before.

@@ -208,16 +208,30 @@ fn operations(sim: &Sim, part: &str) -> usize {
 
 #[test]
 fn an_expiry_starts_no_service_beside_one_that_was_started_by_hand() {
-    for node in ["n1", "n2", "n3"] {
-        let mut sim = serving(|_| {});
-        fail_everywhere(&mut sim);
-        sim.codes.clear();
-        sim.services.insert((node.into(), "web".into()));
-        for _ in 0..EXPIRY_MS / ROUND_MS {
-            sim.run(ROUND_MS);
-            assert!(runs_on(&sim, "web").len() <= 1, "{node}");
+    let after = r#"<rsc_order id="after" first="web" then="app"/>"#;
+    let with = r#"<rsc_colocation id="with" rsc="app" with-rsc="web" score="INFINITY"/>"#;
+    for (constraints, by_hand) in [
+        (String::new(), &["web"][..]),
+        (after.to_owned(), &["app"]),
+        (format!("{after}{with}"), &["web", "app"]),
+    ] {
+        for node in ["n1", "n2", "n3"] {
+            let case = format!("{by_hand:?} on {node}");
+            let sticky =
+                |cib: &mut Document| edit::defaults::set(cib, "resource-stickiness", "100");
+            let mut sim = serving_from(&with_service("app", &constraints), sticky);
+            fail_everywhere(&mut sim);
+            sim.codes.clear();
+            sim.services.extend(by_hand.iter().map(|it| (node.into(), (*it).into())));
+            for _ in 0..EXPIRY_MS / ROUND_MS {
+                sim.run(ROUND_MS);
+                assert!(by_hand.iter().all(|it| runs_on(&sim, it).len() <= 1), "{case}");
+            }
+            assert!(by_hand.iter().all(|it| runs_on(&sim, it) == [node]), "{case}");
+            assert_eq!(runs_on(&sim, "web").len(), 1, "{case}");
+            assert_eq!(operations(&sim, "stop web"), 0, "{case}");
+            assert!(operations(&sim, "probe") <= 6, "{case}");
         }
-        assert_eq!(runs_on(&sim, "web").len(), 1, "{node}");
     }
 }
 
@@ -261,12 +275,15 @@ fn an_instance_is_not_tried_again_if_that_restarts_another_clone() {
 }
 
 #[test]
-fn the_default_threshold_moves_neither_a_primary_nor_a_pinned_service() {
+fn the_default_threshold_moves_no_primary_no_pinned_service_and_none_on_another_node() {
     let pin = r#"<rsc_location id="pin" rsc="disk" node="n1" score="INFINITY"/>"#;
     let beside_disk =
         |more| serving_from(&with_service("disk", &format!("{WEB_WITH_DISK}{more}")), |_| {});
     assert_eq!(fail(&mut beside_disk(""), 4), "1112");
     assert_eq!(fail(&mut beside_disk(pin), 4), "1111");
+    let avoids = r#"<rsc_colocation id="apart" rsc="test" with-rsc="web" score="-INFINITY"/>
+        <rsc_location id="not" rsc="web" node="n3" score="-INFINITY"/><rsc_location id="at" rsc="test" node="n2" score="1"/>"#;
+    assert_eq!(fail(&mut serving_from(&with_service("test", avoids), |_| {}), 4), "1111");
     let mut sim = with_clone(true);
     sim.forget_operations();
     assert_eq!(fail(&mut sim, 4), "1111");

@@ -1,6 +1,6 @@
 //! Sends requests to the services that have a health check.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -30,6 +30,8 @@ pub(super) struct HealthChecks {
     running: BTreeMap<String, (OrderKey, HealthCheck, JoinSet<()>)>,
     /// The addresses of the hosts that checks name. They outlast the restart of a service.
     hosts: BTreeMap<String, HostAddresses>,
+    /// The resources whose checks have to begin again.
+    restarted: BTreeSet<String>,
 }
 
 impl HealthChecks {
@@ -41,6 +43,7 @@ impl HealthChecks {
         symptoms: &mpsc::Sender<Symptom>,
         warnings: &Warnings,
     ) -> Vec<Input> {
+        let restarted = std::mem::take(&mut self.restarted);
         if self.running.is_empty() && settings.is_empty() {
             return Vec::new();
         }
@@ -50,7 +53,11 @@ impl HealthChecks {
             let check = settings.get(base_name(resource)).and_then(|it| it.check.as_ref());
             let Some(check) = check else { continue };
             let entry = match earlier.remove(resource) {
-                Some(entry) if (entry.0, &entry.1) == (order, check) => entry,
+                Some(entry)
+                    if (entry.0, &entry.1) == (order, check) && !restarted.contains(resource) =>
+                {
+                    entry
+                }
                 other => {
                     replaced.extend(other.map(|_| resource.to_owned()));
                     let host = self.addresses_of(&check.target.host, settings);
@@ -74,6 +81,11 @@ impl HealthChecks {
         }
         let ended = earlier.into_keys().chain(replaced);
         ended.map(|resource| Input::Checked { resource, failure: None }).collect()
+    }
+
+    /// Gives a service another warm-up, because it was stopped or restarted by hand.
+    pub(super) fn begin_again(&mut self, resource: &str) {
+        self.restarted.insert(resource.to_owned());
     }
 
     /// The addresses of a host. Those of hosts that no check names any more are forgotten.
