@@ -16,8 +16,10 @@ host=$(await site)
 
 say "services have control groups of their own, and no real-time priority"
 says "$host" 'TS .*resource-server-.*scope' ps -o cls,cgroup:300 -C nginx || fail "$(on "$host" ps -eo cls,comm,cgroup:300)"
-says "$host" 'RR|TS +-20' ps -L -o cls,nice -C lockstep || fail "no thread of Lockstep has a higher priority"
-says "$host" RR ps -L -o cls -C lockstep || say "this kernel denies containers real-time priority: heartbeats have nice -20"
+# With -C, ps leaves out the threads that have names of their own.
+processes=$(on "$host" pgrep --delimiter , --exact lockstep)
+says "$host" 'RR|TS +-20' ps -L -o cls,nice -p "$processes" || fail "no thread of Lockstep has a higher priority"
+says "$host" RR ps -L -o cls -p "$processes" || say "this kernel denies containers real-time priority: heartbeats have nice -20"
 
 monitors() { cat "$work"/n?/root/var/lib/lockstep/executor.log | grep -cE 'repeated.*key="?(server|db)_monitor' || true; }
 seconds=${LOCKSTEP_BUSY_SECONDS:-600}
