@@ -8,8 +8,8 @@
 //! A banned instance of a clone just stops, and a replica cannot return without an operator. So an instance is only banned
 //! if that moves a primary or another service away from it.
 //!
-//! Each plan decides this again. It adds attributes that the engine counts with the real failures. Only a retry clears
-//! those itself.
+//! Each plan decides this again. It adds attributes that the engine counts with the real failures. It only clears those for
+//! another attempt, and where they would stop a service that was started by hand.
 
 use std::collections::BTreeSet;
 
@@ -63,7 +63,7 @@ pub(in crate::cluster) struct Expiry {
     resource: String,
     /// Whether the resource is stopped on that node.
     is_absent: bool,
-    /// Whether it is banned from that node, and works nowhere.
+    /// Whether it is also banned from that node, and is a service that works nowhere.
     is_retry: bool,
 }
 
@@ -100,11 +100,15 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
         };
         let expiry = (is_timeout_preset && failures.has_expired(now)).then(|| failures.expiry(now));
         ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
+        let is_absent = standing == Standing::Absent;
         expiries.extend(expiry.map(|change| Expiry {
             change,
             resource: failures.resource.clone(),
-            is_absent: standing == Standing::Absent,
-            is_retry: is_fatal && !failures.works_in(&read.state),
+            is_absent,
+            is_retry: is_fatal
+                && is_absent
+                && !resource.fence_device
+                && !failures.works_in(&read.state),
         }));
         let Some(ban) = ban else { continue };
         // The end of a ban that is in force could move a healthy service back.

@@ -75,8 +75,8 @@ impl Prospects {
         }
     }
 
-    /// Whether each instance gets the same node as before, no lower role, and no restart. No instance joins a primary, because its
-    /// agent could give it the higher score.
+    /// Whether each instance gets the same node as before, no lower role, and no restart. No instance joins a primary,
+    /// because its agent could give it the higher score.
     pub(crate) fn keep_the_places_of(&self, before: &Self) -> bool {
         let has_primary = |service| {
             before.services.get(service).is_some_and(|it| it.best_role == Some(Role::Promoted))

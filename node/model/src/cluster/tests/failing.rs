@@ -254,6 +254,29 @@ fn attempts_after_an_expiry_interrupt_no_healthy_service() {
 }
 
 #[test]
+fn each_kind_of_resource_is_tried_again_after_its_start_has_failed_everywhere() {
+    let dummy = r#"<primitive id="it" class="ocf" provider="lockstep" type="Dummy"/>"#;
+    let clone = |name: &str| {
+        format!(
+            r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="{name}" value="true"/></meta_attributes>{dummy}</clone>"#
+        )
+    };
+    let device = r#"<primitive id="it" class="stonith" type="fence_lockstep"/>"#.to_owned();
+    let group = format!(r#"<group id="g">{dummy}</group>"#);
+    for resource in [group, clone("interleave"), clone("promotable"), device] {
+        let mut sim = serving(|_| {});
+        sim.codes.extend(["start it on n1", "start it on n2", "start it on n3"].map(|it| (it, 1)));
+        let cib = sim.leading().cluster().cib().to_xml();
+        sim.configure_as(&cib.replace("</resources>", &format!("{resource}</resources>")));
+        sim.run(15_000);
+        assert_eq!(operations(&sim, "start it"), 3, "{resource}");
+        sim.codes.clear();
+        sim.run(EXPIRY_MS);
+        assert!(operations(&sim, "start it") > 3, "{resource}");
+    }
+}
+
+#[test]
 fn an_instance_is_not_tried_again_if_that_restarts_another_clone() {
     let clones = String::from_iter(["base", "top"].map(|name| {
         format!(
