@@ -35,7 +35,9 @@ impl Cluster {
         } else {
             differences.retain(|name, _| !is_claimed(name));
         }
-        differences.retain(|_, service| !service.is_on_its_way());
+        // A snapshot can have a guest that had arrived, and whose migration has long ended since.
+        let was_on_its_way = |name: &str| reported < applied && !is_claimed(name);
+        differences.retain(|name, service| !service.is_on_its_way() || was_on_its_way(name));
         differences
     }
 
