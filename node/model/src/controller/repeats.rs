@@ -283,7 +283,7 @@ impl Repeats {
         if !may_be_spared {
             return false;
         }
-        let later = followers(plan, synapse);
+        let later = plan.all_followers([synapse]);
         let same = || {
             later.iter().map(|at| plan.action(*at)).filter(|it| resource(it) == resource(action))
         };
@@ -308,7 +308,7 @@ impl Repeats {
             |at: &u32| self.crashes.find(plan.action(*at)).is_some_and(|it| it.is_pausing(now_ms));
         for paused in Vec::from_iter(synapses.iter().copied().filter(is_paused)) {
             synapses.remove(&paused);
-            synapses = &synapses - &followers(plan, paused);
+            synapses = &synapses - &plan.all_followers([paused]);
         }
         synapses.iter().all(|at| !is_recovery(plan.action(*at)))
     }
@@ -344,18 +344,9 @@ impl Controller {
     }
 }
 
-/// The synapses that follow one, directly or not.
-fn followers(plan: &Transition, synapse: u32) -> BTreeSet<u32> {
-    let (mut open, mut found) = (vec![synapse], BTreeSet::new());
-    while let Some(at) = open.pop() {
-        open.extend(plan.followers(at).iter().filter(|next| found.insert(**next)));
-    }
-    found
-}
-
 /// The starts and promotions among them.
 pub(super) fn recoveries_after(plan: &Transition, synapse: u32) -> BTreeSet<Recovery> {
-    let actions = followers(plan, synapse).into_iter().map(|at| plan.action(at));
+    let actions = plan.all_followers([synapse]).into_iter().map(|at| plan.action(at));
     let recoveries = actions.filter(|it| is_recovery(it));
     let described = recoveries.filter_map(|action| {
         let resource = base_name(resource(action)?).to_owned();

@@ -172,6 +172,32 @@ fn a_claim_that_no_plan_probes_gets_its_service_stopped() {
 }
 
 #[test]
+fn a_migration_that_was_never_sent_holds_up_no_later_one() {
+    let options = r#"<meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/></meta_attributes>"#;
+    let mut sim = running_on_n3(options);
+    let one_at_a_time = r#"<crm_config><cluster_property_set id="o">
+        <nvpair id="b" name="batch-limit" value="1"/></cluster_property_set></crm_config>"#;
+    let slow = r#"<primitive id="slow" class="ocf" provider="lockstep" type="Dummy"/></resources>"#;
+    let with_slow = |home| {
+        cib(home, options).replace("<crm_config/>", one_at_a_time).replace("</resources>", slow)
+    };
+    sim.durations_ms.insert("start", 10_000);
+    sim.configure_as(&with_slow("n3"));
+    sim.run(2_000);
+    // The migration has its claim, and waits for its turn. Meanwhile its source's executor restarts.
+    sim.configure_as(&with_slow("n2"));
+    sim.run(500);
+    let has_claim = |sim: &Sim| sim.leading().cluster().claims.ledger.get("db", "n2").is_some();
+    assert!(has_claim(&sim) && !sim.operations(2).contains(&"migrate_to db".to_owned()));
+    sim.kill_executor(2);
+    sim.configure_as(&with_slow("n1"));
+    sim.revive(2);
+    sim.run(30_000);
+    assert!(sim.operations(0).contains(&"migrate_from db".to_owned()));
+    assert!(!has_claim(&sim) && sim.fenced.is_empty());
+}
+
+#[test]
 fn the_second_half_of_a_migration_does_not_wait_for_the_stop_that_follows_it() {
     let mut ledger = Ledger::default();
     ledger.raise("db", "n1", Role::Active);

@@ -174,6 +174,15 @@ impl Transition {
         &self.followers[synapse as usize]
     }
 
+    /// The synapses that follow any of these, directly or not.
+    pub(crate) fn all_followers(&self, synapses: impl IntoIterator<Item = u32>) -> BTreeSet<u32> {
+        let (mut open, mut found) = (Vec::from_iter(synapses), BTreeSet::new());
+        while let Some(at) = open.pop() {
+            open.extend(self.followers(at).iter().filter(|next| found.insert(**next)));
+        }
+        found
+    }
+
     /// The progress of a synapse.
     pub fn progress(&self, synapse: u32) -> Progress {
         self.progress[synapse as usize]

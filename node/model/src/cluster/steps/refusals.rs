@@ -187,11 +187,12 @@ fn is_overlooked(presence: Option<Presence>, request: &Request<'_>) -> bool {
     }
 }
 
-/// A refused action ends no claim, and neither does a recurring monitor or a notification.
+/// A refused action ends no claim. Neither does one that waits for it, a recurring monitor, or a notification.
 fn busy_places<'p>(plan: &'p Transition, refused: &BTreeSet<u32>) -> Busy<'p> {
+    let held = refused | &plan.all_followers(refused.iter().copied());
     let open = plan.open_actions().filter(|(at, action)| {
         let may_end = matches!(action.task.as_str(), "stop" | "demote" | "monitor" | "migrate_to");
-        !refused.contains(at) && (may_end && interval_ms(action) == 0 || plan.is_due(*at))
+        !held.contains(at) && (may_end && interval_ms(action) == 0 || plan.is_due(*at))
     });
     open.filter_map(|(_, it)| Some((instance(it)?, it.node.as_ref()?.name.as_str()))).collect()
 }
