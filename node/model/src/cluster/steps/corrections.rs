@@ -2,11 +2,13 @@
 //!
 //! The engine only knows what Pacemaker's scheduler knows. The cluster knows more: the lives of nodes, migrations without
 //! a result, and half-broken machines. [`CORRECTIONS`] writes that into the CIB before each plan, and
-//! [`Cluster::run_engine`] adds what only holds for one run of the engine.
+//! [`Cluster::corrected_copy`] adds what only holds for one run of the engine.
+
+use std::borrow::Cow;
 
 use lockstep_engine::assign::COUNTS_PRIMARIES;
 use lockstep_engine::graph::GraphAction;
-use lockstep_engine::parse::SharedText;
+use lockstep_engine::parse::{Document, SharedText};
 use lockstep_engine::time::Timestamp;
 
 use super::removed_clones::hide_removed_in_maintenance;
@@ -24,6 +26,7 @@ use crate::cluster::nodes::unanswered::{avoid_unanswered, forget_answered, forgi
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::{Cluster, status};
+use crate::orders::Remains;
 
 /// A plan that is being made.
 pub(in crate::cluster) struct NextPlan<'a> {
@@ -95,32 +98,56 @@ impl Cluster {
         }
     }
 
-    /// Returns the engine's input, and its plan. Only that input has three further corrections:
-    ///
-    /// 1. Services of unknown state count as running where no probe reaches them.
-    /// 2. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
-    /// 3. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
+    /// Returns the engine's input, and its plan.
     pub(super) fn run_engine(
         &mut self,
         plan: &mut NextPlan<'_>,
     ) -> (SharedText, Result<Planned, String>) {
-        let level = self.cib.level;
-        let unfencings = self.failed_unfencings();
-        let hidden = self.shut_out(&unfencings);
-        let result = self.with_suspects_running(|this| {
-            let mut cib = shut_out::hide(&this.cib, &hidden);
-            hide_removed_in_maintenance(&this.cib, &mut cib, plan.now);
-            (
-                this.plans.inputs.share(&cib),
-                this.cib.policy.plan(&cib, plan.number, plan.now, level),
-            )
-        });
+        let (unfencings, suspects) = (self.failed_unfencings(), self.unreached_suspects());
+        let copy = self.corrected_copy(&suspects, &unfencings, plan.now);
+        let input = copy.as_ref().unwrap_or(&self.cib.xml);
+        let result = (
+            self.plans.inputs.share(input),
+            self.cib.policy.plan(input, plan.number, plan.now, self.cib.level),
+        );
+        if !self.cib.has_claims() {
+            // Earlier levels have planned on the replicated CIB, which has changed the order of its histories.
+            for (node, name, service) in &suspects {
+                self.show_as_running(node, name, service);
+                status::suspect(&mut self.cib.xml, node, name, &service.agent);
+            }
+        }
         for unfencing in unfencings {
             if plan.carried.iter().all(|it| it.action().key != unfencing.key) {
                 plan.put_first([unfencing]);
             }
         }
         result
+    }
+
+    /// A copy of the CIB with the corrections that only hold for one plan; `None` if there are none.
+    ///
+    /// 1. Services of unknown state count as running where no probe reaches them.
+    /// 2. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
+    /// 3. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
+    fn corrected_copy(
+        &self,
+        suspects: &[(String, String, Remains)],
+        unfencings: &[GraphAction],
+        now: Timestamp,
+    ) -> Option<Document> {
+        let mut cib = Cow::Borrowed(&self.cib.xml);
+        for (node, name, service) in suspects {
+            self.assume_running(cib.to_mut(), node, name, service);
+        }
+        if self.cib.has_lives() {
+            hide_removed_in_maintenance(&mut cib, self.cib.level, now);
+        }
+        shut_out::hide(&mut cib, &self.shut_out(unfencings));
+        match cib {
+            Cow::Owned(copy) => Some(copy),
+            Cow::Borrowed(_) => None,
+        }
     }
 
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.

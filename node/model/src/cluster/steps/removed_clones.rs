@@ -10,13 +10,12 @@ use std::collections::BTreeSet;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status::{self, base_name, configured_primitives, may_run};
 
-/// Takes the instances in maintenance out of `copy`, the engine's input.
-pub(super) fn hide_removed_in_maintenance(cib: &Cib, copy: &mut Cow<'_, Document>, now: Timestamp) {
-    if !cib.has_lives() || !may_run_removed_twice(cib) {
+/// Takes the instances in maintenance out of the engine's input.
+pub(super) fn hide_removed_in_maintenance(cib: &mut Cow<'_, Document>, level: u16, now: Timestamp) {
+    if !may_run_removed_twice(cib, level) {
         return;
     }
     let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten();
@@ -28,18 +27,18 @@ pub(super) fn hide_removed_in_maintenance(cib: &Cib, copy: &mut Cow<'_, Document
         if resource.removed && resource.parent.is_none() && !others.is_empty() {
             for node in kept {
                 let node = &state.nodes[node].name;
-                status::forget_resource(copy.to_mut(), node, resource.id.as_str());
+                status::forget_resource(cib.to_mut(), node, resource.id.as_str());
             }
         }
     }
 }
 
 /// Whether several histories show one resource that is not configured. That is quicker to see than the engine's state.
-fn may_run_removed_twice(cib: &Cib) -> bool {
+fn may_run_removed_twice(cib: &Document, level: u16) -> bool {
     let configured = configured_primitives(cib);
     let histories = status::states(cib).flat_map(|(_, state)| status::histories(cib, state));
     let mut removed = histories.filter(|(resource, history)| {
-        !configured.contains(base_name(resource)) && may_run(cib, *history, cib.level)
+        !configured.contains(base_name(resource)) && may_run(cib, *history, level)
     });
     let mut seen = BTreeSet::new();
     removed.any(|(resource, _)| !seen.insert(resource))

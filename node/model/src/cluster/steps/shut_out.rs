@@ -78,20 +78,18 @@ fn unfencing_in<'g>(graph: &'g Graph, node: &str) -> Option<&'g GraphAction> {
         .find(|it| is_unfencing(it) && is_on(it, node))
 }
 
-/// A CIB in which these nodes have left. A remote node keeps its connection, and a busy node its history: they are only not
-/// used.
-pub(super) fn hide<'c>(cib: &'c Document, nodes: &[(String, bool)]) -> Cow<'c, Document> {
-    let mut cib = Cow::Borrowed(cib);
+/// Lets these nodes leave in the engine's input. A remote node keeps its connection, and a busy node its history: they
+/// are only not used.
+pub(super) fn hide(cib: &mut Cow<'_, Document>, nodes: &[(String, bool)]) {
     for (node, is_idle) in nodes {
-        if status::is_remote_state(&cib, node) {
+        if status::is_remote_state(cib, node) {
             for (name, value) in [("standby", "true"), ("resource-discovery-enabled", "false")] {
                 attributes::set_transient(cib.to_mut(), node, name, Some(value));
             }
         } else if !is_idle {
             attributes::set_transient(cib.to_mut(), node, "standby", Some("true"));
-        } else if let Some(id) = status::node_id(&cib, node) {
+        } else if let Some(id) = status::node_id(cib, node) {
             status::node_left(cib.to_mut(), &id, node, true);
         }
     }
-    cib
 }

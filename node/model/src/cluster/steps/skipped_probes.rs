@@ -11,6 +11,7 @@ use lockstep_engine::graph::Graph;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;
+use crate::cluster::cib::histories::started_by;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{is_on, is_probe, is_switching_off, resource};
 use crate::cluster::status::{self, attributes, base_name};
@@ -54,10 +55,9 @@ impl Cluster {
         }
     }
 
-    /// Does `work` while the marked resources count as running on the nodes that no probe reaches. Then they do not
-    /// start elsewhere, and whatever they depend on does not stop, before a fencing. Afterwards they are marks again,
-    /// because a node that returns is probed.
-    pub(super) fn with_suspects_running<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+    /// The marked resources on the nodes that no probe reaches, each with its node. The engine has to take them for
+    /// running. Then they do not start elsewhere, and whatever they depend on does not stop, before a fencing.
+    pub(super) fn unreached_suspects(&self) -> Vec<(String, String, Remains)> {
         let is_unreached = |node: &str| match self.nodes.lives.get(node).map(|life| &life.phase) {
             Some(Phase::Lost) => true,
             Some(Phase::Up) => self.nodes.is_remote(node) && self.cib.connection(node).is_none(),
@@ -77,20 +77,12 @@ impl Cluster {
                 .filter(move |name| !is_marked(node, name))
         });
         let mut placed: BTreeSet<String> = known.map(|name| base_name(&name).to_owned()).collect();
-        let mut shown = Vec::new();
-        for (node, name, agent) in marked {
-            let remains = Remains { task: "start".into(), agent, parameters: Vec::new() };
-            // A second place would make the engine restart the resource.
-            if !remains.is_device() && placed.insert(base_name(&name).to_owned()) {
-                self.show_as_running(&node, &name, &remains);
-                shown.push((node, name, remains.agent));
-            }
-        }
-        let result = work(self);
-        for (node, name, agent) in shown {
-            status::suspect(&mut self.cib.xml, &node, &name, &agent);
-        }
-        result
+        let suspects =
+            marked.into_iter().map(|(node, name, agent)| (node, name, started_by(agent)));
+        // A second place would make the engine restart the resource.
+        suspects
+            .filter(|(_, name, it)| !it.is_device() && placed.insert(base_name(name).to_owned()))
+            .collect()
     }
 }
 
