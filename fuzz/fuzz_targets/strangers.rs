@@ -23,6 +23,7 @@ use lockstep_node::fabric::{
 use lockstep_node::founding::admission::{Answer, Past};
 use lockstep_node::founding::ask::{self, ADMISSIONS, Question};
 use lockstep_node::founding::secret::SharedSecret;
+use lockstep_node::orders::tenure::Tenure;
 use lockstep_node::security::files::Files;
 use lockstep_node::security::token::{self, Admits};
 use lockstep_node::security::{JOINS, NODES, join};
@@ -190,11 +191,12 @@ async fn join_as(node: &str, wrong: Option<(u8, u8)>) {
 }
 
 async fn connect(claim: Claim, messages: Vec<Message>) {
-    let executor = |node: &str, [journal, incarnation, acknowledged]: [u64; 3]| Greeter::Executor {
+    let executor = |node: &str, [journal, incarnation, acknowledged]: [u64; 3]| Greeter::Tenant {
         node: node.to_owned(),
         journal,
         incarnation,
         acknowledged,
+        tenure: Tenure { machine: 1, boot: 1, number: incarnation },
     };
     let greeter = match claim {
         Claim::Itself { journal, incarnation, acknowledged } => {
@@ -203,7 +205,7 @@ async fn connect(claim: Claim, messages: Vec<Message>) {
         Claim::Node(node) => executor(&node.text(), [1, 1, 0]),
         Claim::Controller(id) => Greeter::Controller { id: id.into() },
     };
-    let is_true = matches!(&greeter, Greeter::Executor { node, .. } if node == "far");
+    let is_true = matches!(&greeter, Greeter::Tenant { node, .. } if node == "far");
     let mut stream = as_far(CONTROLLER.address, NODES).await;
     let greeted = fabric::greet(&mut stream, &Hello { cluster: CLUSTER.into(), greeter }).await;
     assert!(greeted.is_err() || is_true);

@@ -273,8 +273,6 @@ pub enum Effect {
     TellHealth(Box<Health>),
     /// Transfer the lead to the controller of this node.
     HandOver { to: String, why: &'static str },
-    /// End this machine's executor, so that one of this version is started. Services keep running.
-    ReplaceExecutor,
     /// Have a leader elected with a higher term than this one, which the executor of that node remembers.
     SkipTerm { term: u64, node: String },
 }

@@ -1,6 +1,7 @@
 //! Adds, moves and removes machines with the real program, over real sockets.
 
 mod keys;
+mod old_executors;
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Output, Stdio};

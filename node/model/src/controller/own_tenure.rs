@@ -12,7 +12,7 @@ use lockstep_base::moment::Moment;
 
 use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
-use crate::cluster::life::{Life, Phase, Refusal, Spared};
+use crate::cluster::life::{Life, Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
 use crate::orders::tenure::{End, Relation, Services, SignOff, Tenant, Tenure};
@@ -41,8 +41,6 @@ pub(super) struct OwnTenure {
     pub(super) open_at_start: Option<Tenure>,
     /// When the machine was last proposed.
     located_ms: Option<u64>,
-    /// The last process of an older executor that was to be replaced.
-    replaced: Option<u64>,
     /// Its executor that was connected last.
     pub(super) executor: Option<Tenant>,
     /// The last process of that executor that the log has shown while it was connected.
@@ -206,7 +204,7 @@ impl Controller {
     }
 
     /// Helps an executor of this machine in, if the node's life names no tenure. It names the machine, which a copy cannot
-    /// do: the log does not reach a copy, so that never catches up. An executor that names none itself is replaced.
+    /// do: the log does not reach a copy, so that never catches up.
     pub(super) fn announce_machine(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let (Some(node), Some(Host { machine, .. })) = (&self.own.node, self.own.host) else {
             return;
@@ -214,21 +212,12 @@ impl Controller {
         let is_current = self.own.is_caught_up;
         let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
         let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };
-        if tenant.relation_to(&life.tenant) != Relation::Unknown {
-            return;
-        }
-        match tenant.tenure {
-            None if self.cluster.occupancy().refusal_of(node, tenant, false)
-                == Some(Refusal::NameIsTaken) =>
-            {
-                let is_new = self.own.replaced.replace(tenant.process) != Some(tenant.process);
-                out.extend(is_new.then_some(Effect::ReplaceExecutor));
-            }
-            Some(own) if own.machine == machine && is_report_due(&mut self.own.located_ms, now) => {
-                let news = NodeNews::Located { process: life.tenant.process, machine };
-                out.push(propose(now, Command::Life { node: node.clone(), news }));
-            }
-            _ => {}
+        if tenant.relation_to(&life.tenant) == Relation::Unknown
+            && tenant.tenure.is_some_and(|own| own.machine == machine)
+            && is_report_due(&mut self.own.located_ms, now)
+        {
+            let news = NodeNews::Located { process: life.tenant.process, machine };
+            out.push(propose(now, Command::Life { node: node.clone(), news }));
         }
     }
 

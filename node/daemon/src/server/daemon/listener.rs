@@ -141,6 +141,14 @@ async fn attend(
             fabric::welcome(&mut stream, &refusal).await?;
             return Err(GreetingError::Refused(format!("node '{node}' was removed or replaced")));
         }
+        let remark = tenure.is_none().then(|| access::too_old(node));
+        about.core.board.send_modify(|findings| findings.turned_away.record(node, remark));
+        if tenure.is_none() && !applicant.has_joined(&about.core).await {
+            let why =
+                format!("the executor of {node} is from before 0.1.5: upgrade Lockstep there");
+            fabric::welcome(&mut stream, &Welcome::No(why.clone())).await?;
+            return Err(GreetingError::Refused(why));
+        }
     }
     if let Greeter::Controller { id } = greeter
         && !about.group.status().members.contains(id)
@@ -148,9 +156,6 @@ async fn attend(
         let why = format!("controller {id} is not a member (any more, or yet)");
         fabric::welcome(&mut stream, &Welcome::No(why.clone())).await?;
         return Err(GreetingError::Refused(why));
-    }
-    if let Greeter::Executor { node, .. } = &greeter {
-        about.core.board.send_modify(|findings| findings.expired.record(node, None));
     }
     let controller = about.id;
     fabric::welcome(&mut stream, &Welcome::Yes { controller }).await?;

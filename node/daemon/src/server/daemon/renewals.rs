@@ -72,7 +72,7 @@ async fn judge(claim: Claim, doorkeeper: &Doorkeeper, core: &CoreHandle) -> Verd
     };
     // A node that is online has a successor, or has got its certificate from another controller.
     let remark = remark(&claim, &verdict).filter(|_| claim.until < now && !is_online);
-    core.board.send_modify(|findings| findings.expired.record(&claim.node, remark));
+    core.board.send_modify(|findings| findings.turned_away.record(&claim.node, remark));
     verdict
 }
 

@@ -15,10 +15,10 @@ use crate::host::settings::Remark;
 
 /// Time limit for the answers of other controllers.
 const ANSWER_TIME: Duration = Duration::from_secs(2);
-/// Time for which the status shows a refused renewal. A removed worker only asks once.
-const EXPIRED_SHOWN: Duration = Duration::from_secs(3_600);
-/// Greatest number of refused renewals that are shown.
-const MAX_EXPIRED: usize = 64;
+/// Time for which the status shows a refusal. A removed worker only asks once.
+const REFUSAL_SHOWN: Duration = Duration::from_secs(3_600);
+/// Greatest number of refusals that are shown.
+const MAX_REFUSALS: usize = 64;
 
 /// The findings. The tasks that read the files keep them up to date.
 #[derive(Clone, Debug, Default)]
@@ -32,24 +32,24 @@ pub(crate) struct Findings {
     /// The longest recent delay of a heartbeat, and the warning about it.
     pub(crate) longest_delay: Duration,
     pub(crate) late: Option<Remark>,
-    pub(crate) expired: Expired,
+    pub(crate) turned_away: TurnedAway,
 }
 
-/// The workers whose expired certificates were not renewed, by name.
+/// The nodes that cannot join, by name: an expired certificate was not renewed, or the executor is too old.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Expired(BTreeMap<String, (Remark, Instant)>);
+pub(crate) struct TurnedAway(BTreeMap<String, (Remark, Instant)>);
 
-impl Expired {
+impl TurnedAway {
     /// Replaces the remark about a node.
     pub(crate) fn record(&mut self, node: &str, remark: Option<Remark>) {
-        self.0.retain(|name, (_, at)| name != node && at.elapsed() < EXPIRED_SHOWN);
-        if let Some(remark) = remark.filter(|_| self.0.len() < MAX_EXPIRED) {
+        self.0.retain(|name, (_, at)| name != node && at.elapsed() < REFUSAL_SHOWN);
+        if let Some(remark) = remark.filter(|_| self.0.len() < MAX_REFUSALS) {
             self.0.insert(node.to_owned(), (remark, Instant::now()));
         }
     }
 
     pub(super) fn remarks(self) -> impl Iterator<Item = Remark> {
-        self.0.into_values().filter(|(_, at)| at.elapsed() < EXPIRED_SHOWN).map(|(it, _)| it)
+        self.0.into_values().filter(|(_, at)| at.elapsed() < REFUSAL_SHOWN).map(|(it, _)| it)
     }
 }
 

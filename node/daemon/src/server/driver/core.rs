@@ -5,9 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use lockstep_base::clock::{Clock, thread_time};
-use lockstep_base::lock;
 use lockstep_base::moment::Moment;
-use lockstep_base::process::Process;
 use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
 use lockstep_consensus::types::Role;
 use lockstep_model::cluster::command::{Command, Entry};
@@ -438,12 +436,6 @@ impl Core {
             }
             Effect::SkipTerm { term, node } => {
                 hand_over::beyond_term(term, &node, &self.group, &self.runtime)
-            }
-            Effect::ReplaceExecutor => {
-                tracing::warn!(
-                    "the executor is of an older version, and cannot join: replacing it"
-                );
-                lock::holder(&self.about.config.executor_dir()).map(Process::kill);
             }
             Effect::PrepareTakeOver { by_force } => self.prepare_take_over(by_force),
             Effect::TakeOver { attempt, ended } => self.take_over(attempt, ended),

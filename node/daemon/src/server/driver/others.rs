@@ -70,7 +70,7 @@ impl CoreHandle {
             keys => (keys.and_then(Result::ok), None),
         };
         let until = until.filter(|until| *until > 0);
-        let Findings { remarks, link_numbers, blocked, late, expired, .. } =
+        let Findings { remarks, link_numbers, blocked, late, turned_away, .. } =
             self.board.borrow().clone();
         let clock = until.and_then(|until| clock_remark(&of_core.node, until));
         OwnFacts {
@@ -86,7 +86,7 @@ impl CoreHandle {
                 .chain(clock)
                 .chain(late)
                 .chain(self.freshness.group.damage().and_then(Remark::of_damage))
-                .chain(expired.remarks())
+                .chain(turned_away.remarks())
                 .chain(remarks)
                 .chain(of_core.remarks)
                 .collect(),
