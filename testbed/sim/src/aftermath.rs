@@ -14,6 +14,7 @@ use lockstep_consensus::random::Random;
 use super::Simulation;
 use super::bugs::Bug;
 use super::check::STATUS_RULE;
+use super::excuses::Excuse;
 use super::mode::{Faults, Mode, Setup};
 use super::scenario::{Profile, Scenario};
 use super::script::Choices;
@@ -216,8 +217,14 @@ impl World {
         let is_promised = was_promised || promise.is_some();
         let mut promised = if is_promised { self.roles() } else { BTreeMap::new() };
         // A bundle survives with fewer replicas, like a clone. The service inside of it stays promised.
-        promised.retain(|service, _| !self.configuration.is_replica(service));
-        if promise.is_some_and(|text| text.contains("promotion score")) {
+        promised.retain(|service, _| {
+            !self
+                .checks
+                .excuses
+                .grant(Excuse::ReplicaUnpromised, self.configuration.is_replica(service))
+        });
+        let needs_score = promise.is_some_and(|text| text.contains("promotion score"));
+        if self.checks.excuses.grant(Excuse::ScoreNeeded, needs_score) {
             // The status has said what a promotion depends on.
             promised.values_mut().for_each(|role| *role = (*role).min(ServiceRole::Started));
         }

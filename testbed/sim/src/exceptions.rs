@@ -97,10 +97,16 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "note_sign_off",
     ),
     (
-        "A service whose agent has reported a failure is compared neither with the status nor with the state.",
-        Gap,
-        "check/status.rs",
+        "A failed service that no plan recovers is not compared with the state.",
+        Unknowable,
+        "check/settled.rs",
         "Excuse::ServiceFailed",
+    ),
+    (
+        "`status` may call a failed service down although it runs, if a stop has failed on its node.",
+        Unknowable,
+        "check/status.rs",
+        "Excuse::StopFailed",
     ),
     (
         "A service that a leader has started need not stop without a quorum while its executor follows that leader.",
@@ -112,7 +118,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "A controller that has lost its log only follows a leader that has a majority without it.",
         Unknowable,
         "check/returned.rs",
-        "provable_since",
+        "Excuse::LogUnproved",
     ),
     (
         "The status is not compared for nodes that it calls unknown or unclean, or that its controller cannot reach.",
@@ -124,19 +130,19 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "A pair need not tell a broken path from a dead machine.",
         Unknowable,
         "aftermath/half_broken.rs",
-        "needs_third",
+        "Excuse::NoThirdVoter",
     ),
     (
         "A single voter need not name a closed port or lost packets: it has no other voter to compare with.",
         Unknowable,
         "aftermath/half_broken.rs",
-        "needs_second",
+        "Excuse::NoSecondVoter",
     ),
     (
         "A promise of `status` that depends on a promotion score only covers the replicas.",
         Unknowable,
         "aftermath.rs",
-        "promotion score",
+        "Excuse::ScoreNeeded",
     ),
     (
         "Logs without a sound majority, such as those of a pair, are only damaged with a hostile engine.",
@@ -152,7 +158,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
     ),
     ("The time of a plan may be wrong by 15 s.", NotYetKnown, "check/time.rs", "TOLERANCE_S"),
     (
-        "`status` may be wrong for 6 or 12 s, and while it says that it is behind.",
+        "`status` may be wrong for 6 or 12 s, for 60 s about a failed service, and while it says that it is behind.",
         NotYetKnown,
         "check/status.rs",
         "tolerance_us",
@@ -227,7 +233,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "An operator cancels a rolling restart that a fault has stopped, or whose next machine cannot be spared.",
         AskedFor,
         "runbooks/rolling.rs",
-        "is_given_up",
+        "Excuse::RolloutCancelled",
     ),
     (
         "Only clones that run on every machine have `requires=quorum`. Others would ask to run twice.",
@@ -283,20 +289,20 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "A learner, or a program that was put back, may be too old.",
         OlderVersion,
         "upgrade.rs",
-        "is_too_old",
+        "Excuse::ProgramTooOld",
     ),
     (
         "Without fence devices, an operator confirms a lost worker, or a machine whose controller was removed.",
         Limit,
         "tenures.rs",
-        "call_operator",
+        "Excuse::UnguardedConfirmed",
     ),
     ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
     (
         "Controllers may give up a restored backup after a time.",
         Limit,
         "runbooks/backups.rs",
-        "is_overdue",
+        "Excuse::BackupGivenUp",
     ),
     (
         "An executor that stops services by itself needs no order, and does not wait for agents of earlier plans.",
@@ -344,7 +350,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "After the faults, an operator manages all resources if a change is refused because a service may still run.",
         AskedFor,
         "operations.rs",
-        "manage_all",
+        "Excuse::ManagedForChange",
     ),
     (
         "With a given configuration, no operator follows the remedies of `status` after lasting damage.",
@@ -374,7 +380,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "A promise of `status` covers the service inside a bundle, and not its containers and addresses.",
         Gap,
         "aftermath.rs",
-        "is_replica",
+        "Excuse::ReplicaUnpromised",
     ),
     (
         "Lasting damage only strikes once the attributes of agents are in the log.",
@@ -406,8 +412,13 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "check/orders.rs",
         "give_up_after",
     ),
-    ("An operator vouches for a copied controller.", Limit, "namesakes.rs", "vouch_for_copies"),
-    ("An operator repeats a join that has failed.", Limit, "members.rs", "repeat_failed_join"),
+    (
+        "An operator vouches for a copied controller.",
+        Limit,
+        "namesakes.rs",
+        "Excuse::CopyVouchedFor",
+    ),
+    ("An operator repeats a join that has failed.", Limit, "members.rs", "Excuse::JoinRepeated"),
     (
         "Any error that names a service and a cause explains why that service is down.",
         Gap,

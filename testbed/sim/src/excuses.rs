@@ -10,6 +10,7 @@ pub enum Excuse {
     OrderUnrecorded,
     OrderBeforeFencing,
     ServiceFailed,
+    StopFailed,
     ServiceAtWork,
     ServiceUnwatched,
     ServiceGivenUp,
@@ -23,6 +24,18 @@ pub enum Excuse {
     FailedStopCleaned,
     CopyLooksLikeBoot,
     PredecessorConfirmed,
+    CopyVouchedFor,
+    JoinRepeated,
+    UnguardedConfirmed,
+    ManagedForChange,
+    ProgramTooOld,
+    RolloutCancelled,
+    BackupGivenUp,
+    NoThirdVoter,
+    NoSecondVoter,
+    ScoreNeeded,
+    ReplicaUnpromised,
+    LogUnproved,
 }
 
 /// The uses of each excuse in a run. Checks only read the world, so this counts behind a shared reference.
@@ -30,10 +43,14 @@ pub enum Excuse {
 pub(crate) struct Excuses(RefCell<BTreeMap<Excuse, u64>>);
 
 impl Excuses {
+    pub(crate) fn count(&self, excuse: Excuse) {
+        *self.0.borrow_mut().entry(excuse).or_default() += 1;
+    }
+
     /// Counts an excuse if it applies, and returns that.
     pub(crate) fn grant(&self, excuse: Excuse, applies: bool) -> bool {
         if applies {
-            *self.0.borrow_mut().entry(excuse).or_default() += 1;
+            self.count(excuse);
         }
         applies
     }

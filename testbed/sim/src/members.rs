@@ -4,6 +4,7 @@ use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId};
 use lockstep_model::controller::votes::{self, BeforeFencing, Promotion};
 
+use super::excuses::Excuse;
 use super::world::{Event, MachineId, Part, World, note};
 
 /// Controllers are removed down to this number.
@@ -52,7 +53,7 @@ impl World {
 
     /// An operator runs `cluster join` again if it has failed.
     pub(super) fn repeat_failed_join(&mut self) {
-        if self.failed_join().is_some() {
+        if self.checks.excuses.grant(Excuse::JoinRepeated, self.failed_join().is_some()) {
             self.join_controller();
         }
     }

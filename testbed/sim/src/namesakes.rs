@@ -81,6 +81,7 @@ impl World {
             if state.controller.as_ref().is_some_and(|own| own.group.is_on_probation()) {
                 state.on_predecessor.clear();
                 state.last_hardware = state.hardware;
+                self.checks.excuses.count(Excuse::CopyVouchedFor);
                 note!(self, "OPERATOR: vouches for the copy of n{}", machine + 1);
                 self.kill_controller(machine, false);
             }

@@ -13,6 +13,7 @@ use lockstep_model::cluster::command::{
 use lockstep_model::cluster::{Cluster, Refusal, as_patch};
 
 use super::cib::Resource;
+use super::excuses::Excuse;
 use super::script::Source;
 use super::world::{Event, MachineId, Part, Process, World, note};
 
@@ -302,6 +303,7 @@ impl World {
         if matches!(outcome, Err(Refusal::MayBeRenamed { .. } | Refusal::MayRunServices { .. }))
             && self.is_over()
         {
+            self.checks.excuses.count(Excuse::ManagedForChange);
             self.manage_all();
         }
         if let (Some(change), Some(process), Ok(())) = (change, process, outcome) {

@@ -4,6 +4,7 @@ use lockstep_model::cluster::event::What;
 use lockstep_model::controller::{Halt, Input};
 use lockstep_model::orders::tenure::End;
 
+use super::excuses::Excuse;
 use super::members::Membership;
 use super::runbooks::Unit;
 use super::world::{Event, MachineId, Part, World, note};
@@ -94,6 +95,7 @@ impl World {
         let is_unguarded = state.membership != Membership::Member
             || self.configuration.removed.contains(&state.name);
         if !self.has_fence_devices() && is_unguarded && !self.is_trouble() {
+            self.checks.excuses.count(Excuse::UnguardedConfirmed);
             self.after(0, Event::ConfirmDown(target));
         }
     }

@@ -25,6 +25,7 @@ use lockstep_model::controller::Controller;
 use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
+use super::excuses::Excuse;
 use super::operations::OPERATIONS;
 use super::script::Choices;
 use super::world::{Event, MachineId, Part, World, note};
@@ -192,7 +193,7 @@ impl World {
         let is_excused = self.upgrade.as_ref().is_some_and(|upgrade| {
             upgrade.put_back.contains(&machine) || !upgrade.voters.1.contains(&number)
         });
-        if !is_excused || knows == VERSION {
+        if !self.checks.excuses.grant(Excuse::ProgramTooOld, is_excused && knows != VERSION) {
             let what = format!(
                 "controller {number} knows version {knows} and is told something of version {level}"
             );

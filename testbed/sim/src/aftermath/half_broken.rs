@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use lockstep_daemon::analysis::problems::Problem;
 
 use super::super::check::{PROGRESS_RULE, STATUS_RULE};
+use super::super::excuses::Excuse;
 use super::super::grey::Grey;
 use super::super::members::Membership;
 use super::super::world::{MachineId, ServiceRole, World, note};
@@ -69,7 +70,16 @@ impl World {
         // It takes a third controller to tell a broken path from a dead machine, and two to blame a machine.
         let needs_third = matches!(grey, Grey::BrokenPath(..) | Grey::Lossy(_));
         let needs_second = matches!(grey, Grey::ClosedPort(_) | Grey::SmallPackets(_));
-        if before.voters.len() <= usize::from(needs_second) + 2 * usize::from(needs_third) {
+        if before.voters.is_empty()
+            || self
+                .checks
+                .excuses
+                .grant(Excuse::NoThirdVoter, needs_third && before.voters.len() < 3)
+            || self
+                .checks
+                .excuses
+                .grant(Excuse::NoSecondVoter, needs_second && before.voters.len() < 2)
+        {
             return;
         }
         let all_voted = machines.iter().all(|machine| before.voters.contains(machine));

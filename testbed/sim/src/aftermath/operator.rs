@@ -6,7 +6,7 @@ use lockstep_daemon::analysis::assessment::Assessment;
 use lockstep_daemon::analysis::problems::Problem;
 use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
-use lockstep_model::cluster::command::{Cleanup, Command, Lifetime};
+use lockstep_model::cluster::command::{Cleanup, Command, Lifetime, TicketChange};
 use lockstep_model::controller::{ByHand, Input};
 use lockstep_model::edit::{self, constrain, option};
 use lockstep_model::operation::{Operation, Scope};
@@ -183,6 +183,13 @@ impl World {
             ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
             ["lockstep", "node", "ready", node] => self.submit_soon(without(node, "maintenance")),
             ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
+            ["lockstep", "option", "set", setting] => self.edit(at, |cib| {
+                setting.split_once('=').map(|(name, value)| option::set(cib, name, value))
+            }),
+            ["lockstep", "ticket", "grant", ticket, ..] => {
+                let (ticket, change) = (ticket.to_owned(), TicketChange::Grant);
+                self.submit_soon(Command::Ticket { ticket, change });
+            }
             ["lockstep", "resource", "defaults", setting] => self.edit(at, |cib| {
                 setting.split_once('=').map(|(name, value)| edit::defaults::set(cib, name, value))
             }),

@@ -1,5 +1,6 @@
 //! Checks that a controller that came back follows the leader.
 
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Phase, World};
 
 /// Time in which a running controller must hear of a leader when nothing stands between them.
@@ -24,7 +25,11 @@ impl World {
         };
         let outside = self.members().into_iter().find_map(|machine| {
             let (role, since) = role(machine)?;
-            let both = since.max(led_since).max(healed).max(self.provable_since(machine, leader)?);
+            let provable = self.provable_since(machine, leader);
+            self.checks
+                .excuses
+                .grant(Excuse::LogUnproved, provable.is_none() && role.leader != leads.leader);
+            let both = since.max(led_since).max(healed).max(provable?);
             (role.leader != leads.leader && self.now > both + LET_IN_US).then_some((machine, both))
         });
         if let Some((machine, since)) = outside {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use lockstep_daemon::analysis::assessment::{Assessment, Knowledge};
 use lockstep_daemon::api::types::{NodeStatus, ResourceStatus};
 use lockstep_model::cluster::plans::action::meta;
+use lockstep_model::cluster::status::failed_stops;
 
 use super::super::agents::is_described_by;
 use super::super::bugs::Bug;
@@ -26,12 +27,15 @@ const MACHINE_US: u64 = 6_000_000;
 /// Time within which the state of a service is noticed, in microseconds: the interval and the timeout of a monitor.
 const SERVICE_US: u64 = 12_000_000;
 
+/// Time within which a failed service is stopped, or found to work again, in microseconds.
+const RECOVERY_US: u64 = 60_000_000;
+
 /// A false statement.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Untruth {
     AllIsWell { missing: String },
     RunsOnDeadMachine { service: String, node: String },
-    IsDown { service: String, node: String },
+    IsDown { service: String, node: String, has_failed: bool },
 }
 
 #[derive(Debug, Default)]
@@ -119,13 +123,15 @@ impl World {
                     self.serving_role(&resource.id) == ServiceRole::Promoted
                         && self.is_at_work(asked, &resource.id)
                 };
+                let has_failed_stop = || has_failed && self.has_failed_stop(asked, &node.name);
                 if resource.down
                     && is_reached
                     && self.runs_as_configured(asked, *machine, &resource.id)
-                    && !self.checks.excuses.grant(Excuse::ServiceFailed, has_failed)
+                    && !self.checks.excuses.grant(Excuse::StopFailed, has_failed_stop())
                     && !self.checks.excuses.grant(Excuse::ServiceAtWork, is_promoting())
                 {
-                    found.push(Untruth::IsDown { service: service(), node: node.name.clone() });
+                    let (service, node) = (service(), node.name.clone());
+                    found.push(Untruth::IsDown { service, node, has_failed });
                 }
             }
         }
@@ -162,6 +168,12 @@ impl World {
             let mut primitives = running.filter_map(|it| it.primitive.as_ref());
             primitives.any(|one| one.id.split(':').next() == Some(resource))
         })
+    }
+
+    /// Whether a stop has failed on a node. That also holds up the recovery of the services before it.
+    fn has_failed_stop(&self, asked: MachineId, node: &str) -> bool {
+        let cib = self.machines[asked].controller.as_ref().map(|own| own.core.cluster().cib());
+        cib.is_some_and(|cib| failed_stops(cib).any(|(on, _)| on == node))
     }
 
     /// With other parameters, an unmanaged service is not the one that its monitor asks for.
@@ -207,6 +219,7 @@ impl Untruth {
     fn tolerance_us(&self) -> u64 {
         match self {
             Self::RunsOnDeadMachine { .. } => MACHINE_US,
+            Self::IsDown { has_failed: true, .. } => RECOVERY_US,
             Self::AllIsWell { .. } | Self::IsDown { .. } => SERVICE_US,
         }
     }
@@ -219,7 +232,7 @@ impl Untruth {
             Self::RunsOnDeadMachine { service, node } => {
                 format!("has shown {service} on {node}, which is off")
             }
-            Self::IsDown { service, node } => {
+            Self::IsDown { service, node, .. } => {
                 format!("has shown {service} as down, which runs on {node}")
             }
         }

@@ -136,7 +136,6 @@ impl World {
                     controller.group.skip_term(term);
                 }
             }
-            Effect::ReplaceExecutor => self.restart_executor(machine),
             Effect::Close(connection) => self.after(1, Event::HangUp(connection.0)),
             Effect::Tell { connection, message: ToExecutor::Alone { order } }
                 if self.bug == Some(Bug::TakeOverUnfenced) && order.work.task() == FENCE =>

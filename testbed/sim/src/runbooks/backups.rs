@@ -11,6 +11,7 @@ use lockstep_model::controller::Input;
 use super::super::bugs::Bug;
 use super::super::check::COMMANDS_RULE;
 use super::super::controller::JOIN_WAIT_MS;
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, World, note};
 use super::RunbookEvent;
 
@@ -93,7 +94,11 @@ impl World {
                 }
             }
             // The daemon reports a file that it gives up.
-            Step::Accept { .. } => self.end_start_up(machine, round.is_overdue()),
+            Step::Accept { .. } => {
+                let is_given_up =
+                    self.checks.excuses.grant(Excuse::BackupGivenUp, round.is_overdue());
+                self.end_start_up(machine, is_given_up);
+            }
             Step::Wait | Step::Blocked { .. } => {}
         }
     }

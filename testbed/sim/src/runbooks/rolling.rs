@@ -6,6 +6,7 @@ use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
 use lockstep_model::cluster::rollout::{Rollout, Stage};
 
+use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, Phase, World, note};
 use super::RunbookEvent;
 
@@ -65,12 +66,15 @@ impl World {
             && self.is_over()
             && (rollout.stopped.is_some() || awaits_rest && self.has_no_rest());
         let step = match self.decide_rollout(&rollout) {
-            _ if is_given_up => Some(RolloutStep::Cancel),
+            _ if self.checks.excuses.grant(Excuse::RolloutCancelled, is_given_up) => {
+                Some(RolloutStep::Cancel)
+            }
             Some(Next::Step(RolloutStep::Stop { why })) if is_last => {
                 return self.violate(RULE, format!("a rolling restart stops: {why}"));
             }
             Some(Next::Step(step)) => Some(step),
             Some(Next::Wait(why)) if self.is_over() && why.contains("cannot be spared") => {
+                self.checks.excuses.count(Excuse::RolloutCancelled);
                 Some(RolloutStep::Cancel)
             }
             Some(Next::Wait(why)) => {
