@@ -222,13 +222,19 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past, is_maintained: bool) -> Prob
         let is_blind = left.is_some() && !is_asked_for;
         let severity = if is_blind { Severity::Warning } else { Severity::Notice };
         let problem = Problem::new(severity, format!("{name} is shut down"))
-            .continued(&left.unwrap_or_default());
-        if !past.removed.contains(name) {
+            .continued(left.as_deref().unwrap_or_default());
+        let confirmation = format!("lockstep node confirm-down {}", quoted(name));
+        if past.removed.contains(name) {
+            return problem
+                .helped_by(confirmation)
+                .advised("it was removed, and cannot come back. Switch it off, and then:");
+        }
+        if left.is_none() {
             return start(problem);
         }
-        return problem
-            .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
-            .advised("it was removed, and cannot come back. Switch it off, and then:");
+        return start(problem).advised(format!(
+            "if it is certainly off, `{confirmation}` lets its services start elsewhere. To bring it back, on {name}:"
+        ));
     };
     let by = fencing.device().map_or_else(String::new, |device| format!(" by {device}"));
     let text = match past.cause_of(fencing) {

@@ -39,7 +39,10 @@ pub(super) fn add_idle(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
 
 /// The engine can order actions in a circle, for example if a guest depends on something inside it.
 fn add_stuck(past: &Past, overview: &mut Overview) {
-    let stuck = past.stuck.iter().filter(|name| !overview.down.contains_key(*name));
+    // A stop that maintenance forbids also holds actions up, and no constraint is to blame.
+    let errors = overview.problems.iter().filter(|it| it.severity == Severity::Error);
+    let explained = Vec::from_iter(errors.flat_map(|it| &it.resource).chain(overview.down.keys()));
+    let stuck = past.stuck.iter().filter(|name| !explained.contains(name));
     let stuck = Vec::from_iter(stuck.cloned());
     let Some(first) = stuck.first() else { return };
     let problem = Problem::new(Severity::Error, "The plan cannot be carried out")
@@ -96,4 +99,19 @@ pub(crate) fn failed_plans(past: &Past) -> Option<Problem> {
         .advised("fix the cause. This shows the plans:")
         .helped_by("lockstep history list");
     Some(Problem { since: Some(*first_at), latest: Some(*latest_at), ..problem })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_constraint_is_blamed_for_a_service_that_has_an_error_of_its_own() {
+        let mut past = Past::default();
+        past.stuck.extend(["db".to_owned(), "web".to_owned()]);
+        let failure = Problem::new(Severity::Error, "db failed, and cannot be restarted").of("db");
+        let mut overview = Overview { problems: vec![failure], ..Overview::default() };
+        add_stuck(&past, &mut overview);
+        assert_eq!(overview.problems[1].affects, ["web"]);
+    }
 }

@@ -597,7 +597,10 @@ fn a_service_on_a_node_that_is_shut_down_is_a_warning_except_in_maintenance() {
             ..Told::default()
         };
         let found = told.problems(&[]).into_iter().find(|it| it.headline() == "n2 is shut down");
-        assert_eq!(found.map(|it| it.severity), Some(expected), "{maintenance} {task}");
+        let found = found.expect("the node is named");
+        assert_eq!(found.severity, expected, "{maintenance} {task}");
+        let names_way_out = found.help.is_some_and(|it| it.contains("node confirm-down n2"));
+        assert_eq!(names_way_out, task == "start", "{maintenance} {task}");
         // The notice of the unmanaged service, and the warning of the maintenance.
         let warning = "→ first start Lockstep on n2, or this has n2 fenced: lockstep ";
         let warned = told.lines(&[]).iter().filter(|line| line.contains(warning)).count();
