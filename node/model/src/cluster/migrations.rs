@@ -12,7 +12,9 @@ use self::arrivals::Arrivals;
 use self::inquiries::Inquiries;
 use self::senders::Senders;
 use self::survivors::doubt_stops_elsewhere;
-use self::traces::{doubt_target, forget_settled_arrivals, forget_targets, resources_with_history};
+use self::traces::{
+    doubt_target, forget_counterparts, forget_settled_arrivals, resources_with_history,
+};
 use super::cib::Cib;
 use super::event::What;
 use super::nodes::Nodes;
@@ -41,7 +43,7 @@ impl Migrations {
         let has_guests = self.doubt_guests_of(cib, plans, node);
         let mut forgotten = Vec::new();
         for resource in resources_with_history(cib, node) {
-            forgotten.append(&mut forget_targets(&mut cib.xml, node, &resource));
+            forgotten.append(&mut forget_counterparts(cib, node, &resource));
             forgotten.extend(doubt_target(cib, node, &resource));
             forgotten.append(&mut doubt_stops_elsewhere(cib, nodes, node, &resource));
         }

@@ -193,7 +193,7 @@ fn a_migration_that_was_never_sent_holds_up_no_later_one() {
     sim.configure_as(&with_slow("n1"));
     sim.revive(2);
     sim.run(30_000);
-    assert!(sim.operations(0).contains(&"migrate_from db".to_owned()));
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
     assert!(!has_claim(&sim) && sim.fenced.is_empty());
 }
 

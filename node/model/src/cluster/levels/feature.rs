@@ -142,6 +142,10 @@ pub enum Feature {
     KeepsMessages,
     /// A resource can get another name while it runs.
     Renames,
+    /// The source of a failed migration forgets it together with the target.
+    ForgetsEndedMigrations,
+    /// A cleanup keeps the role of a recovered instance if probes may be forbidden.
+    CleansUpWithoutProbes,
 }
 
 impl Feature {
@@ -206,6 +210,8 @@ impl Feature {
             Self::SparesBystanders
             | Self::KeepsMessages
             | Self::Renames
+            | Self::ForgetsEndedMigrations
+            | Self::CleansUpWithoutProbes
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests

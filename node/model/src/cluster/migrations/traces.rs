@@ -102,13 +102,37 @@ fn migrations_to(cib: &Cib, plans: &Plans, node: &str) -> BTreeSet<(String, Stri
     migrations
 }
 
-/// Before the history of a resource on a node is deleted: also deletes it on the node to which the
-/// resource was sent, unless something newer is known there, so that it is probed there.
-pub(in crate::cluster) fn forget_targets(
-    cib: &mut Document,
+/// Before the history of a resource on a node is deleted: deletes what other nodes' histories cannot tell without it.
+pub(in crate::cluster) fn forget_counterparts(
+    cib: &mut Cib,
     node: &str,
     resource: &str,
 ) -> Vec<What> {
+    if cib.has(Feature::ForgetsEndedMigrations)
+        && let Some(first_half) = ended_migration_to(cib, node, resource)
+    {
+        cib.xml.remove(first_half);
+    }
+    forget_targets(&mut cib.xml, node, resource)
+}
+
+/// The first half of a migration to a node, if the second one has ended and the source was stopped since. Alone, it
+/// would look unfinished, and the engine would restart the resource wherever it runs now.
+fn ended_migration_to(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
+    let mut own = entries(cib, status::resource_history(cib, node, resource)?);
+    let (source, arrived_in) = own.find_map(|it| Some((it.came_from()?, it.transition())))?;
+    let there = status::resource_history(cib, source, resource)?;
+    let sent = entries(cib, there)
+        .find(|it| it.sent_to() == Some(node) && it.transition() <= arrived_in)?;
+    let is_later = |it: Entry<'_>| {
+        matches!(it.task(), "stop" | "start") && !it.has_failed() && it.call() > sent.call()
+    };
+    entries(cib, there).any(is_later).then_some(sent.element)
+}
+
+/// Deletes the history of a resource on the node to which it was sent, unless something newer is known there, so that it
+/// is probed there.
+fn forget_targets(cib: &mut Document, node: &str, resource: &str) -> Vec<What> {
     let mut forgotten = Vec::new();
     let mut waiting = targets(cib, node, resource);
     while let Some(target) = waiting.pop() {
@@ -282,7 +306,7 @@ pub(in crate::cluster) fn mark_for_probe(
     agent: &AgentName,
     news: &mut Vec<What>,
 ) {
-    news.append(&mut forget_targets(&mut cib.xml, node, service));
+    news.append(&mut forget_counterparts(cib, node, service));
     status::suspect(&mut cib.xml, node, service, agent);
     status::bump(&mut cib.xml, "num_updates");
 }

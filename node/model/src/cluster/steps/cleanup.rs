@@ -17,7 +17,8 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::{duplicates, marks, traces};
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{
-    self, Entry, attributes, base_name, configured_primitives, erase_entries, failures, owned_names,
+    self, Entry, Presence, attributes, base_name, configured_primitives, erase_entries, failures,
+    owned_names,
 };
 use crate::edit;
 
@@ -73,14 +74,16 @@ impl Cluster {
             let remains =
                 !failed && (new_way && !configured.contains(base) || kept.contains(&resource));
             let forget = history && (what.everything || failed) && !remains;
-            if forget {
+            if forget && !what.everything && self.needs_its_history(&node, &resource) {
+                status::remove_entries(&mut self.cib.xml, &node, &resource, |it| it.has_failed());
+            } else if forget {
                 self.migrations.doubt_guests(
                     &self.cib,
                     &self.plans,
                     &node,
                     std::slice::from_ref(&resource),
                 );
-                cleaned.append(&mut traces::forget_targets(&mut self.cib.xml, &node, &resource));
+                cleaned.append(&mut traces::forget_counterparts(&mut self.cib, &node, &resource));
                 if new_way {
                     erase_entries(&mut self.cib.xml, &node, &resource, self.cib.level)
                 } else {
@@ -98,6 +101,14 @@ impl Cluster {
             self.interrupt(&format!("{of} cleaned up"), news);
         }
         Ok(())
+    }
+
+    /// Whether an instance has recovered, and no probe may find its role again. It would have to be restarted.
+    fn needs_its_history(&self, node: &str, resource: &str) -> bool {
+        self.cib.has(Feature::CleansUpWithoutProbes)
+            && matches!(self.cib.presence_on(node, resource), Some(Presence::Running(_)))
+            && self.cib.is_promotable(resource)
+            && self.nodes.may_skip_probes(&self.cib)
     }
 }
 

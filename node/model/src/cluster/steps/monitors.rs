@@ -86,7 +86,7 @@ impl Cluster {
         if self.cib.role_on(node, resource) != Role::Stopped
             && !status::last_change_failed(&self.cib, node, resource)
         {
-            news.append(&mut traces::forget_targets(&mut self.cib.xml, node, resource));
+            news.append(&mut traces::forget_counterparts(&mut self.cib, node, resource));
             status::forget_resource(&mut self.cib.xml, node, resource);
             self.interrupt(&format!("{resource} no longer runs on {node}"), news);
         }

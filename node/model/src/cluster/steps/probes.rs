@@ -25,7 +25,7 @@ const REMOVED: (ResultCode, &str) =
 impl Cluster {
     /// Forgets a resource on a node, and where it was migrated from there, so that the next plan probes it.
     pub(super) fn forget_for_probe(&mut self, node: &str, resource: &str, news: &mut Vec<What>) {
-        news.append(&mut traces::forget_targets(&mut self.cib.xml, node, resource));
+        news.append(&mut traces::forget_counterparts(&mut self.cib, node, resource));
         if !self.cib.has(Feature::LearnsWhatRemains) {
             return status::forget_resource(&mut self.cib.xml, node, resource);
         }
@@ -40,7 +40,7 @@ impl Cluster {
         let resources = state.flat_map(|state| status::histories(&self.cib, state));
         let resources = resources.map(|(name, _)| name).filter(|name| !self.nodes.is_remote(name));
         for resource in Vec::from_iter(resources.map(str::to_owned)) {
-            news.append(&mut traces::forget_targets(&mut self.cib.xml, node, &resource));
+            news.append(&mut traces::forget_counterparts(&mut self.cib, node, &resource));
             erase_entries(&mut self.cib.xml, node, &resource, self.cib.level);
         }
         self.suspect_unasked();

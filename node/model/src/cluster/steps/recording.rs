@@ -240,7 +240,7 @@ impl Cluster {
 
     fn doubt_result(&mut self, node: &str, action: &GraphAction, news: &mut Vec<What>) {
         if let Some(primitive) = &action.primitive {
-            news.append(&mut traces::forget_targets(&mut self.cib.xml, node, &primitive.id));
+            news.append(&mut traces::forget_counterparts(&mut self.cib, node, &primitive.id));
         }
         suspect_service_of(&mut self.cib.xml, node, action);
         self.suspect_unasked();

@@ -128,6 +128,8 @@ impl Sim {
                 self.started_by.insert(service.clone(), operation.agent.clone());
                 self.services.insert(service);
             }
+            "migrate_to" if given.is_none() => drop(self.services.remove(&service)),
+            "migrate_from" if given.is_none() => drop(self.services.insert(service)),
             "stop" if is_known => {
                 self.started_by.remove(&service);
                 self.services.remove(&service);

@@ -6,6 +6,8 @@ use super::*;
 use crate::cluster::command::{Command, Entry, TicketChange};
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{Scripted, cluster_step, graph, next_plan, node_up, step};
+use crate::controller::testing::Sim;
+use crate::controller::testing::loops::runs_on;
 use crate::orders::OrderKey;
 
 const CIB: &str = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/>
@@ -283,4 +285,62 @@ fn a_service_that_only_a_recurring_monitor_has_missed_stays_suspected_after_a_cl
         rig.cleanup(Cleanup { everything: true, ..of("db") }).unwrap();
         assert_eq!(!rig.cluster.occupancy().is_idle("n1"), is_suspected);
     }
+}
+
+/// Three machines with the real engine. The resource `db` prefers n3.
+fn machines_with(resource: &str, location: &str) -> Sim {
+    let mut sim = Sim::machines(3);
+    sim.configure_as(&with_location(resource, location));
+    sim.run(8_000);
+    sim
+}
+
+fn with_location(resource: &str, location: &str) -> String {
+    format!(
+        r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+        <primitive id="power" class="stonith" type="fence_x"/>{resource}</resources>
+        <constraints><rsc_location id="l" score="9" {location}/></constraints></configuration></cib>"#
+    )
+}
+
+fn has_stopped_db(sim: &Sim) -> bool {
+    (0..3).any(|at| sim.operations(at).contains(&"stop db".to_owned()))
+}
+
+#[test]
+fn a_service_that_has_recovered_from_a_failed_migration_is_not_restarted_again() {
+    let db = r#"<primitive id="db" class="ocf" provider="p" type="T"><meta_attributes id="m">
+        <nvpair id="a" name="allow-migrate" value="true"/></meta_attributes></primitive>"#;
+    let refresh = Cleanup { node: Some("n2".into()), everything: true, ..Cleanup::default() };
+    for what in [Cleanup::default(), refresh] {
+        let mut sim = machines_with(db, r#"rsc="db" node="n3""#);
+        sim.codes.insert("migrate_from db", 1);
+        sim.configure_as(&with_location(db, r#"rsc="db" node="n2""#));
+        sim.run(8_000);
+        assert_eq!(runs_on(&sim, "db"), ["n2"]);
+        sim.forget_operations();
+        sim.commit(Command::Cleanup { what });
+        sim.run(8_000);
+        assert_eq!((runs_on(&sim, "db"), has_stopped_db(&sim)), (vec!["n2".to_owned()], false));
+    }
+}
+
+#[test]
+fn a_recovered_primary_that_may_not_be_probed_keeps_its_role() {
+    let dbs = r#"<clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
+        </meta_attributes><primitive id="db" class="ocf" provider="p" type="T"><operations>
+        <op id="o" name="monitor" interval="1s" role="Promoted"/></operations></primitive></clone>"#;
+    let location = r#"rsc="dbs" node="n3" resource-discovery="never""#;
+    let mut sim = machines_with(dbs, location);
+    sim.set_attribute(2, "master-db", "9");
+    sim.run(4_000);
+    let primary = ("n3".to_owned(), "db".to_owned());
+    assert!(sim.promoted.remove(&primary) && sim.services.remove(&primary));
+    sim.run(8_000);
+    let has_failed = |sim: &Sim| has_failure(sim.leading().cluster().cib(), "n3", "db", None);
+    assert!(has_failed(&sim));
+    sim.forget_operations();
+    sim.commit(Command::Cleanup { what: Cleanup::default() });
+    sim.run(8_000);
+    assert!(sim.promoted.contains(&primary) && !has_stopped_db(&sim) && !has_failed(&sim));
 }
