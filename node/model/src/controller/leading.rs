@@ -32,7 +32,7 @@ use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::migrations::traces::{Origins, origins};
 use crate::cluster::queries::former_relatives::FormerRelatives;
 use crate::cluster::{Cluster, NodeRecord, status};
-use crate::orders::tenure::{Progress, Services};
+use crate::orders::tenure::{Progress, Relation, Services};
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, REMAINS, Report, SENT_FROM, ToExecutor,
     Work,
@@ -499,8 +499,10 @@ impl Controller {
             return;
         };
         // When a tenure begins, the history of its node is deleted. A report from before the log contains the new
-        // process would be deleted with it. And what a copy of the machine does not find says nothing about the node.
-        if report.task == REMAINS && !knows(&self.cluster, &peer.executor) {
+        // process would be deleted with it. And what a copy of the machine stops or misses says nothing about the node.
+        if !knows(&self.cluster, &peer.executor)
+            && (report.task == REMAINS || may_be_copy(&self.cluster, peer))
+        {
             following.request_reports_again(now.monotonic_ms);
             return;
         }
@@ -715,6 +717,13 @@ impl Controller {
 /// Whether the log contains the arrival of an executor's present process.
 fn knows(cluster: &Cluster, executor: &Joined) -> bool {
     cluster.nodes().get(&executor.node).is_some_and(|record| is_of(record, executor))
+}
+
+/// Whether an executor may run on another machine than the one that has last joined under its name.
+fn may_be_copy(cluster: &Cluster, peer: &Peer) -> bool {
+    cluster.life(&peer.executor.node).is_some_and(|life| {
+        !matches!(peer.tenant().relation_to(&life.tenant), Relation::SameTenure | Relation::Later)
+    })
 }
 
 /// Whether a node takes part with this process of its executor.
