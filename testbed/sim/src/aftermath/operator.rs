@@ -182,6 +182,15 @@ impl World {
             ["lockstep", "node", "confirm-down", node] => self.confirm_if_off(at, node),
             ["lockstep", "node", "online", node] => self.submit_soon(without(node, "standby")),
             ["lockstep", "node", "ready", node] => self.submit_soon(without(node, "maintenance")),
+            ["lockstep", "node", "attribute", "set", node, name, value, ref options @ ..] => {
+                let lifetime = match options {
+                    ["--lifetime", "reboot"] => Lifetime::Transient,
+                    _ => Lifetime::Permanent,
+                };
+                let (node, name) = (node.to_owned(), name.trim_matches('\'').to_owned());
+                let value = Some(value.to_owned());
+                self.submit_soon(Command::SetAttribute { node, name, value, lifetime });
+            }
             ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
             ["lockstep", "option", "set", setting] => self.edit(at, |cib| {
                 setting.split_once('=').map(|(name, value)| option::set(cib, name, value))
