@@ -43,29 +43,19 @@ fn a_second_machine_with_the_name_of_a_node_does_not_take_its_place() {
 }
 
 #[test]
-fn what_a_copy_stops_or_misses_does_not_count_for_the_node() {
-    for (task, code) in [("stop", ResultCode::OK), ("monitor", ResultCode::NOT_RUNNING)] {
-        let mut sim = Sim::running(&[&[step("a_start_0", "n1", &[])]]);
-        sim.end("n1", "1:1", 0);
-        sim.power_off("n1");
-        sim.pass_time(1_500);
-        second_n1(&mut sim, 0);
-        let applied = |sim: &Sim| sim.leading().cluster().nodes()["n1"].applied;
-        let before = applied(&sim);
-        let report = crate::orders::Report {
-            sequence: before + 1,
-            key: OrderKey { transition: 1, action: u32::MAX },
-            repeated: false,
-            resource: "a".into(),
-            task: task.into(),
-            interval_ms: 0,
-            outcome: Outcome::new(code, Status::Done, ""),
-        };
-        let message = FromExecutor::Report(report);
-        sim.deliver(0, Input::Heard { connection: SECOND_N1, message });
-        sim.pass_time(100);
-        assert_eq!(applied(&sim), before, "{task}");
-    }
+fn a_new_leader_takes_no_result_from_a_copy_before_it_has_refused_that() {
+    let mut sim = Sim::running(&[&[step("a_start_0", "n1", &[]), step("b_start_0", "n1", &[])]]);
+    sim.end("n1", "1:1", 0);
+    sim.power_off("n1");
+    sim.pass_time(1_500);
+    let applied = |sim: &Sim| sim.leading().cluster().nodes()["n1"].applied;
+    let before = applied(&sim);
+    // The copy has the journal, and reports the second start as interrupted.
+    sim.boot("n1", 2);
+    sim.log_is_slow = true;
+    sim.elect(1);
+    assert_eq!(sim.leading().exclusions()["n1"], Exclusion::NameIsTaken);
+    assert_eq!(applied(&sim), before);
 }
 
 #[test]
