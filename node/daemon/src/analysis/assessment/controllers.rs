@@ -146,7 +146,7 @@ pub(super) fn awaited(
     let mut cause =
         format!("its executor does not answer, and nothing is started until it does, or {end}");
     // An operator who reads "down" may start the service by hand.
-    if voters.answers(node) {
+    if !affects.is_empty() && voters.answers(node) {
         cause.push_str(". Its machine is on, so its services probably still run");
         affects.clear();
     }

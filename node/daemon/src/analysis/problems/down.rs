@@ -203,8 +203,9 @@ pub(super) fn is_wanted(seen: &Seen<'_>, id: ResourceId) -> bool {
 
 /// Whether a part of a resource is about to start. Agents set their promotion scores then.
 pub(super) fn is_starting(seen: &Seen<'_>, id: ResourceId) -> bool {
+    let state = &seen.cluster.state;
     parts(seen, id).into_iter().any(|id| {
-        seen.cluster.state.resource_states[id].active_on.is_empty()
+        state.resource_states[id].active_on.iter().all(|node| !state.node_states[*node].online)
             && role_then(seen, id) != Role::Stopped
     })
 }

@@ -81,7 +81,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         let states =
             [(is_standby, "; it is in standby"), (is_maintained, "; it is in maintenance")];
         let states = states.into_iter().filter(|(holds, _)| *holds);
-        let problem = absent(seen, name, past, is_maintained);
+        let problem = absent(seen, name, past);
         return Some(states.fold(problem, |problem, (_, state)| problem.continued(state)));
     }
     let word = quoted(name);
@@ -196,7 +196,7 @@ fn left_on(seen: &Seen<'_>, name: &str) -> Option<String> {
 }
 
 /// A node that is away: it was shut down, or it was fenced and has not come back.
-fn absent(seen: &Seen<'_>, name: &str, past: &Past, is_maintained: bool) -> Problem {
+fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     let start = |problem: Problem| {
         problem
             .helped_by("systemctl start lockstep")
@@ -217,9 +217,8 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past, is_maintained: bool) -> Prob
                 .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
                 .advised(format!("start Lockstep there; or, if {name} is certainly off:"));
         }
-        // Nothing would notice the end of those services. Only in maintenance has an operator asked for that.
-        let is_asked_for = is_maintained || seen.cluster.config.options.maintenance_mode;
-        let is_blind = left.is_some() && !is_asked_for;
+        // Nothing would notice the end of those services. The maintenance mode has a warning of its own.
+        let is_blind = left.is_some() && !seen.cluster.config.options.maintenance_mode;
         let severity = if is_blind { Severity::Warning } else { Severity::Notice };
         let problem = Problem::new(severity, format!("{name} is shut down"))
             .continued(left.as_deref().unwrap_or_default());

@@ -78,7 +78,8 @@ fn running_twice<'a>(seen: &'a Seen<'_>) -> impl Iterator<Item = Problem> + 'a {
     state.resources.enumerate().filter_map(|(id, resource)| {
         let found = &state.resource_states[id];
         let is_meant = matches!(resource.variant, Variant::Primitive(_))
-            && !(found.managed || found.failed)
+            // Without its configuration, the instances of a clone look like one service.
+            && !(found.managed || found.failed || resource.removed)
             && found.partial_migration.is_none();
         let nodes = if is_meant { hosts(seen, id).collect() } else { Vec::new() };
         let id = &resource.config_id;

@@ -108,6 +108,12 @@ fn only_surplus_services_that_no_plan_ends_are_problems() {
         (&clone("1"), &on_n2, ["start", "promote"], None),
         ("", &on_n2, ["stop", "start"], Some("web was deleted, and may still run on n2")),
         ("", &everywhere, ["stop", "start"], Some("web was deleted, and may still run on n2")),
+        (
+            "",
+            &everywhere,
+            ["start", "start"],
+            Some("web was deleted, and may still run on n1 and n2"),
+        ),
         ("", &nowhere, ["stop", "start"], None),
     ] {
         let [history, history_of_n2] = &tasks.map(done);
@@ -607,6 +613,32 @@ fn a_service_on_a_node_that_is_shut_down_is_a_warning_except_in_maintenance() {
         let expected = if task == "start" { 1 + usize::from(maintenance == "true") } else { 0 };
         assert_eq!(warned, expected, "{maintenance} {task}");
     }
+}
+
+#[test]
+fn maintenance_of_a_node_that_is_shut_down_does_not_make_its_services_look_well() {
+    let maintenance = &format!(
+        r#"<instance_attributes id="a">{}</instance_attributes>"#,
+        pair("maintenance", "true")
+    );
+    let left = r#"in_ccm="0" crmd="0" join="down" expected="down" lockstep-left-in-order="true""#;
+    let told = Told { n2: (maintenance, left), history_of_n2: &done("start"), ..Told::default() };
+    let lines = told.lines(&[]);
+    assert!(lines.iter().any(|it| it.starts_with("Warning: n2 is shut down")), "{lines:?}");
+}
+
+#[test]
+fn a_clone_that_waits_for_a_fencing_is_not_said_to_lack_a_promotion_score() {
+    let options = pair("promotable", "true") + &pair("clone-max", "1");
+    let resources = &format!(
+        r#"<clone id="c"><meta_attributes id="m">{options}</meta_attributes>{WEB}</clone>"#
+    );
+    let lost = r#"in_ccm="0" crmd="0" join="down" expected="member""#;
+    let told =
+        Told { resources, n2: ("", lost), history_of_n2: &done("promote"), ..Told::default() };
+    let lines = told.lines(&[]);
+    assert!(lines.iter().any(|it| it.starts_with("Error: n2 ")), "{lines:?}");
+    assert!(!lines.iter().any(|it| it.contains("promotion score")), "{lines:?}");
 }
 
 #[test]
