@@ -146,6 +146,8 @@ pub enum Feature {
     ForgetsEndedMigrations,
     /// A cleanup keeps the role of a recovered instance if probes may be forbidden.
     CleansUpWithoutProbes,
+    /// A fencing fulfils the request for it, even if its target is back before the result.
+    FencesOnceOnRequest,
 }
 
 impl Feature {
@@ -212,6 +214,7 @@ impl Feature {
             | Self::Renames
             | Self::ForgetsEndedMigrations
             | Self::CleansUpWithoutProbes
+            | Self::FencesOnceOnRequest
             | Self::CuresWithCare
             | Self::PacksAroundBadNodes
             | Self::KeepsNestedGuests

@@ -16,6 +16,8 @@ pub(crate) struct FencingRequest<'c> {
     pub(crate) action: Option<&'c str>,
     /// Number of attempts that failed.
     pub(crate) failures: u32,
+    /// From level 7 on: the latest plan from before the request.
+    pub(crate) after_plan: Option<u64>,
 }
 
 fn elements(cib: &Document) -> impl Iterator<Item = ElementId> {
@@ -34,6 +36,7 @@ pub(crate) fn all(cib: &Document) -> impl Iterator<Item = FencingRequest<'_>> {
             node: cib.attr(e, "target")?,
             action: cib.attr(e, "action"),
             failures: cib.attr(e, "failures").and_then(|text| text.parse().ok()).unwrap_or(0),
+            after_plan: cib.attr(e, "after-plan").and_then(|text| text.parse().ok()),
         })
     })
 }
@@ -44,10 +47,18 @@ pub(crate) fn find<'c>(cib: &'c Document, node: &str) -> Option<FencingRequest<'
 }
 
 /// Adds a request, or merges it into the pending one. Of two actions, `off` prevails.
-pub(in crate::cluster) fn add(cib: &mut Document, node: &str, action: Option<&str>) {
+pub(in crate::cluster) fn add(
+    cib: &mut Document,
+    node: &str,
+    action: Option<&str>,
+    after_plan: Option<u64>,
+) {
     let status = places::section_or_new(cib, &["status"]);
     let request = places::child_with_or_new(cib, status, ELEMENT, ("target", node));
     cib.set_attr(request, "failures", "0");
+    if let Some(plan) = after_plan {
+        cib.set_attr(request, "after-plan", &plan.to_string());
+    }
     if let Some(action) = action.filter(|_| cib.attr(request, "action") != Some("off")) {
         cib.set_attr(request, "action", action);
     }

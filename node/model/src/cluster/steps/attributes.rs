@@ -74,7 +74,8 @@ impl Cluster {
         }
         let results = &mut self.fencing.request_results;
         results.retain(|node, _| status::node_id(&self.cib, node).is_some());
-        fencing_request::add(&mut self.cib.xml, &node, action.map(PowerAction::name));
+        let after_plan = self.cib.has(Feature::FencesOnceOnRequest).then_some(self.plans.planned);
+        fencing_request::add(&mut self.cib.xml, &node, action.map(PowerAction::name), after_plan);
         show_request_to_engine(&mut self.cib, &node);
         status::bump(&mut self.cib.xml, "num_updates");
         self.interrupt(&format!("the fencing of {node} was requested"), news);

@@ -8,13 +8,14 @@ use crate::cluster::event::What;
 use crate::cluster::fencing::access::{UNFENCED, is_let_in};
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::records::FencingRecord;
-use crate::cluster::fencing::requests::UNFORESEEN;
+use crate::cluster::fencing::requests::{UNFORESEEN, show_request_to_engine};
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
 use crate::cluster::plans::action::{
     expected_code, is_on, is_switching_off, is_unfencing, meta, parameter,
 };
-use crate::cluster::status::attributes;
+use crate::cluster::status::attributes::{self, TERMINATE};
+use crate::cluster::status::fencing_request;
 use crate::orders::{OrderKey, Outcome};
 
 impl Cluster {
@@ -48,6 +49,9 @@ impl Cluster {
             *outcome = Outcome { began_at: outcome.began_at, ..Outcome::error(reason) };
             succeeded = false;
         }
+        if is_switching_off(action) && is_late && succeeded {
+            self.fulfil_request_late(target, operation, order, &outcome.reason);
+        }
         if is_switching_off(action) && (is_late || !succeeded) {
             self.doubt_unfencing(target, news);
         }
@@ -74,6 +78,17 @@ impl Cluster {
             }
         }
         succeeded
+    }
+
+    /// Ends a request from before a fencing whose target is back already. The only voter is always back before its
+    /// result can enter the log, and would be fenced for ever.
+    fn fulfil_request_late(&mut self, node: &str, operation: &str, order: OrderKey, report: &str) {
+        let after_plan = fencing_request::find(&self.cib, node).and_then(|it| it.after_plan);
+        if after_plan.is_some_and(|plan| plan < order.transition) {
+            self.fencing.fulfil_request(&mut self.cib, self.index, node, operation, report);
+            attributes::set_transient(&mut self.cib.xml, node, TERMINATE, None);
+            show_request_to_engine(&mut self.cib, node);
+        }
     }
 
     /// Applies a fencing or an unfencing of which a device or a watchdog has said that it succeeded.

@@ -3,7 +3,9 @@
 use super::*;
 use crate::cluster::attributes::{SHUTDOWN, TERMINATE};
 use crate::cluster::command::PowerAction;
-use crate::controller::testing::loops::{CIB, fencings, is_online, runs_on, settled, started};
+use crate::controller::testing::loops::{
+    CIB, fencings, is_online, runs_on, settled, started, upgraded,
+};
 
 fn set(sim: &mut Sim, name: &str, value: &str) {
     let (node, name, value) = ("n3".into(), name.into(), Some(value.into()));
@@ -148,6 +150,30 @@ fn a_request_outlasts_the_return_of_its_target() {
     sim.play();
     assert_eq!(result(&sim, "n3"), Some(true));
     assert!(!is_online(&sim, "n3"));
+}
+
+#[test]
+fn a_result_after_the_return_of_its_target_only_fulfils_an_earlier_request() {
+    for is_asked_again in [false, true] {
+        let mut sim = upgraded(CIB);
+        sim.play();
+        let request = Command::Fence { node: "n2".into(), action: None };
+        sim.propose(request.clone());
+        let (by, order) = sim.fencing_of("n2").unwrap();
+        sim.power_off("n2");
+        sim.boot("n2", 2);
+        // Only a leader that has booted with the target lets it join so early.
+        sim.commit_node_up("n2", sim.leading().cluster().nodes()["n2"].journal, 2);
+        assert!(is_online(&sim, "n2"));
+        if is_asked_again {
+            sim.propose(request);
+        }
+        sim.end(&by, &order, 0);
+        sim.play();
+        assert_eq!(result(&sim, "n2"), Some(true));
+        assert_eq!(fencings(&sim), 1 + usize::from(is_asked_again));
+        assert_eq!(is_online(&sim, "n2"), !is_asked_again);
+    }
 }
 
 #[test]
