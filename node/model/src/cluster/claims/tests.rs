@@ -1,12 +1,12 @@
 //! What the ledger does with plans that would run a service twice.
 
-use crate::cluster::command::{Cleanup, Command, Lifetime};
+use crate::cluster::command::{Cleanup, Command, Lifetime, NodeNews};
 use crate::cluster::ledger::{Ledger, Purpose, Request, Role};
 use crate::cluster::status::Presence;
 use crate::cluster::testing::{Rig, Scripted, Step, graph, next_plan, probe, step};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;
-use crate::orders::OrderKey;
+use crate::orders::{AgentName, OrderKey, Remains};
 
 fn start(node: &'static str) -> Step {
     step("db_start_0", node, &[])
@@ -89,6 +89,22 @@ fn a_machine_that_goes_back_to_a_snapshot_with_its_service_is_probed() {
     sim.revive(2);
     sim.run(3_000);
     assert_eq!((runs_on(&sim, "db"), sim.fenced.len()), (vec!["n1".to_owned()], 0));
+}
+
+#[test]
+fn a_migration_that_only_its_target_remembers_is_probed_as_it_was_sent() {
+    let mut sim = running_on_n3("");
+    let agent =
+        AgentName { class: "ocf".into(), provider: Some("p".into()), kind: "Former".into() };
+    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
+    let process = sim.leading().cluster().nodes()["n1"].incarnation;
+    let news = NodeNews::Differs { process, services: [("db".to_owned(), sent.clone())].into() };
+    sim.commit(Command::Life { node: "n1".into(), news });
+    let sent_as =
+        |sim: &Sim| sim.leading().cluster().migrations.sent_as("n1", "db").map(str::to_owned);
+    assert_eq!(sent_as(&sim), Some(sent.to_parameter()));
+    sim.run(3_000);
+    assert_eq!((sent_as(&sim), runs_on(&sim, "db")), (None, vec!["n3".to_owned()]));
 }
 
 #[test]

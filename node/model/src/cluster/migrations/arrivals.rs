@@ -20,6 +20,7 @@ use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::status::{self, Entry, entries};
 use crate::orders::Remains;
+use crate::orders::tenure::Services;
 
 /// `rc-code` of a result that is not known yet.
 const NOT_KNOWN: i32 = 193;
@@ -68,6 +69,19 @@ impl Migrations {
             && let Some((name, sent)) = resource(action).zip(parameter_for(action))
         {
             self.arrivals.insert((target.to_owned(), name.to_owned()), sent);
+        }
+    }
+
+    /// Takes over what a node's executor knows about migrations that the log has lost, or counts as ended.
+    pub(in crate::cluster) fn recall_arrivals(
+        &mut self,
+        cib: &Cib,
+        node: &str,
+        services: &Services,
+    ) {
+        let sent = services.iter().filter(|(_, it)| cib.has_claims() && it.is_on_its_way());
+        for (name, service) in sent {
+            self.arrivals.insert((node.to_owned(), name.clone()), service.to_parameter());
         }
     }
 

@@ -53,6 +53,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         self.claims.follow_unexplained(&self.cib, node, services);
+        self.migrations.recall_arrivals(&self.cib, node, services);
         for (name, service) in services {
             // A failure says more, and may call for a fencing.
             if !status::last_change_failed(&self.cib, node, name) {
@@ -80,6 +81,7 @@ impl Cluster {
         record.applied = record.applied.max(progress.reported);
         self.nodes.latest_services.insert(node.to_owned(), record.applied);
         self.claims.follow_unexplained(&self.cib, node, services);
+        self.migrations.recall_arrivals(&self.cib, node, services);
         self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news);
         self.forget_all_for_probes(node, news);
         for (resource, service) in services {

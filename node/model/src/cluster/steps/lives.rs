@@ -113,6 +113,7 @@ impl Cluster {
         kept.retain(|connection| self.nodes.connects_into(connection, services));
         status::forget_node_but(&mut self.cib.xml, node, &kept);
         self.nodes.restore_locks(&mut self.cib, node, locks);
+        self.migrations.recall_arrivals(&self.cib, node, services);
         for (resource, service) in services {
             status::suspect(&mut self.cib.xml, node, resource, &service.agent);
         }
