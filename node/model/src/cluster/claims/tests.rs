@@ -91,20 +91,34 @@ fn a_machine_that_goes_back_to_a_snapshot_with_its_service_is_probed() {
     assert_eq!((runs_on(&sim, "db"), sim.fenced.len()), (vec!["n1".to_owned()], 0));
 }
 
+/// Lets a node's executor tell that `db` is on its way there. Returns how it was sent.
+fn recall_migration_to(sim: &mut Sim, node: &str) -> String {
+    let agent = AgentName { class: "ocf".into(), provider: Some("p".into()), kind: "T".into() };
+    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
+    let process = sim.leading().cluster().nodes()[node].incarnation;
+    let news = NodeNews::Differs { process, services: [("db".to_owned(), sent.clone())].into() };
+    sim.commit(Command::Life { node: node.into(), news });
+    sent.to_parameter()
+}
+
 #[test]
 fn a_migration_that_only_its_target_remembers_is_probed_as_it_was_sent() {
     let mut sim = running_on_n3("");
-    let agent =
-        AgentName { class: "ocf".into(), provider: Some("p".into()), kind: "Former".into() };
-    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
-    let process = sim.leading().cluster().nodes()["n1"].incarnation;
-    let news = NodeNews::Differs { process, services: [("db".to_owned(), sent.clone())].into() };
-    sim.commit(Command::Life { node: "n1".into(), news });
+    let sent = recall_migration_to(&mut sim, "n1");
     let sent_as =
         |sim: &Sim| sim.leading().cluster().migrations.sent_as("n1", "db").map(str::to_owned);
-    assert_eq!(sent_as(&sim), Some(sent.to_parameter()));
+    assert_eq!(sent_as(&sim), Some(sent));
     sim.run(3_000);
     assert_eq!((sent_as(&sim), runs_on(&sim, "db")), (None, vec!["n3".to_owned()]));
+}
+
+#[test]
+fn a_snapshot_from_before_a_migration_lacks_the_service_that_a_probe_has_found() {
+    let mut sim = running_on_n3("");
+    recall_migration_to(&mut sim, "n3");
+    sim.run(3_000);
+    let differences = sim.leading().cluster().differences("n3", &Default::default(), 0);
+    assert!(differences.contains_key("db"), "{differences:?}");
 }
 
 #[test]

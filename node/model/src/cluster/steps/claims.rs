@@ -1,6 +1,7 @@
 //! Claims the actions that an entry has made due, and has services probed that no claim explains.
 
 use crate::cluster::event::What;
+use crate::cluster::ledger::Claim;
 use crate::cluster::migrations::traces::mark_for_probe;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
@@ -35,8 +36,10 @@ impl Cluster {
         } else {
             differences.retain(|name, _| !is_claimed(name));
         }
-        // A snapshot can have a guest that had arrived, and whose migration has long ended since.
-        let was_on_its_way = |name: &str| reported < applied && !is_claimed(name);
+        // A snapshot can have a guest whose migration has long ended since, or lack it.
+        let may_arrive =
+            |name: &str| self.claims.ledger.get(name, node).is_some_and(Claim::is_arrival);
+        let was_on_its_way = |name: &str| reported < applied && !may_arrive(name);
         differences.retain(|name, service| !service.is_on_its_way() || was_on_its_way(name));
         differences
     }
