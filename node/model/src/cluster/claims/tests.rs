@@ -93,7 +93,8 @@ fn a_machine_that_goes_back_to_a_snapshot_with_its_service_is_probed() {
 
 /// Lets a node's executor tell that `db` is on its way there. Returns how it was sent.
 fn recall_migration_to(sim: &mut Sim, node: &str) -> String {
-    let agent = AgentName { class: "ocf".into(), provider: Some("p".into()), kind: "T".into() };
+    let agent =
+        AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
     let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
     let process = sim.leading().cluster().nodes()[node].incarnation;
     let news = NodeNews::Differs { process, services: [("db".to_owned(), sent.clone())].into() };
