@@ -97,9 +97,11 @@ impl Executor {
             (Turn::Finish(outcome), JobKind::Order(order)) => self.finish(order, outcome, out),
             (Turn::Leave, JobKind::Order(order)) => {
                 self.finish(order, done(), out);
-                // The plan knew about all migrations.
+                // The plan knew about all migrations. In maintenance it stops none, so the next tenure has to know, too.
+                let expected = self.expected();
                 self.set_expected(Services::new());
                 self.sign_off(self.leader, out);
+                self.set_expected(expected);
             }
             (Turn::Later, _) => {
                 let not_before_ms = now_ms.saturating_add(LATER_MS);

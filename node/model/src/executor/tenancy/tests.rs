@@ -111,6 +111,24 @@ fn a_controller_that_has_missed_a_migration_stops_the_service_as_it_was_sent() {
 }
 
 #[test]
+fn a_migration_that_the_last_plan_has_left_alone_is_known_in_the_next_tenure() {
+    let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
+    let agent = AgentName { class: "ocf".into(), provider: None, kind: "vm".into() };
+    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
+    let services = Services::from([("vm".to_owned(), sent)]);
+    let order = Order { key: OrderKey { transition: 1, action: 1 }, work: Work::Leave };
+    for message in [
+        ToExecutor::Lead { term: 1 },
+        ToExecutor::Expect { term: 1, services: services.clone() },
+        ToExecutor::Order { term: 1, order },
+    ] {
+        executor.step(0, Input::Message { from, message });
+    }
+    assert!(executor.tenancy().unwrap().end.is_some());
+    assert_eq!(start(1, executor.tenancy(), HERE).services(), services);
+}
+
+#[test]
 fn an_instance_from_before_a_fencing_is_demoted_and_then_stopped_in_any_case() {
     let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
     let agent = AgentName { class: "ocf".into(), provider: None, kind: "db".into() };
