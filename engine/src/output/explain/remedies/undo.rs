@@ -62,6 +62,13 @@ impl Undoing {
                 );
                 self.add(Weight::Configures, &purpose, Measure::Edit);
             }
+            Why::Need(Demand::Promotions { of: all, .. }) if all.iter().all(|it| !it.promoted) => {
+                for candidate in all {
+                    for why in &candidate.barred {
+                        self.undo(why, of, candidate.node.as_deref());
+                    }
+                }
+            }
             Why::Need(_) | Why::Said(_) => {}
         }
     }

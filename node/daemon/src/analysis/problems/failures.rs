@@ -10,7 +10,7 @@ use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
 use lockstep_model::cluster::{attributes, base_name, failures, status};
 
 use super::primaries::Vacancy;
-use super::{Overview, Past, Problem, Seen, down, failed, listed};
+use super::{Overview, Past, Problem, Seen, causes, down, failed, listed};
 
 /// Fail counts from here on mean that the resource never returns by itself.
 const INFINITY: u64 = 1_000_000;
@@ -86,8 +86,13 @@ fn described(
         task => format!("{}{times} on {on}", failed(task)),
     };
     let running = running(seen, name);
+    // An operator who unmanages a resource knows that. A lost ticket does it unasked.
+    let is_frozen = seen.decided.constraints.frozen.contains(&latest.of)
+        && seen.cluster.state.resource_states[latest.of].failed;
     let (severity, outcome) = if blocked {
         (Severity::Error, ", and is left alone until that is cleaned up".to_owned())
+    } else if is_frozen {
+        (Severity::Error, ", and is not recovered without its ticket".to_owned())
     } else if vacancies.iter().any(|vacancy| vacancy.primitives.contains(name)) {
         (Severity::Error, ", and has no primary".to_owned())
     } else if is_probe(latest) && running.is_empty() && will_run(seen, name) {
@@ -96,7 +101,7 @@ fn described(
     } else {
         (Severity::Warning, outcome(seen, latest, &nodes, &running))
     };
-    let is_down = blocked && running.is_empty();
+    let is_down = (blocked || is_frozen) && running.is_empty();
     let affects = is_down.then(|| name.to_owned()).into_iter().collect();
     let mut why = match &latest.said {
         Some(said) => said.clone(),
@@ -121,10 +126,12 @@ fn described(
     } else {
         ", then"
     };
-    let problem = problem
-        .of(name)
-        .helped_by(format!("lockstep resource cleanup {name}"))
-        .advised(format!("see `lockstep resource log {name}`, fix the cause{then}:"));
+    let problem = if is_frozen && !blocked {
+        causes::undone(seen, name, problem.of(name))
+    } else {
+        let advice = format!("see `lockstep resource log {name}`, fix the cause{then}:");
+        problem.of(name).helped_by(format!("lockstep resource cleanup {name}")).advised(advice)
+    };
     Problem { nodes, affects, since, latest: latest.at, ..problem }
 }
 

@@ -2,6 +2,8 @@ use lockstep_engine::parse::Limits;
 
 use super::*;
 
+mod tickets;
+
 /// 2026-05-04 12:00:00 UTC.
 const NOW: i64 = 1_777_896_000;
 
@@ -16,6 +18,7 @@ struct Told<'t> {
     /// The history on n1.
     history: &'t str,
     history_of_n2: &'t str,
+    tickets: &'t str,
 }
 
 const HERE: &str = r#"in_ccm="1" crmd="1" join="member" expected="member""#;
@@ -32,6 +35,7 @@ impl Default for Told<'_> {
             n2: ("", HERE),
             history: "",
             history_of_n2: "",
+            tickets: "",
         }
     }
 }
@@ -54,6 +58,7 @@ impl Told<'_> {
             n2: (attributes, state),
             history,
             history_of_n2,
+            tickets,
         } = self;
         let text = format!(
             r#"<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1"><configuration>
@@ -62,7 +67,7 @@ impl Told<'_> {
             <resources>{resources}{device}</resources><constraints>{constraints}</constraints></configuration>
             <status><node_state id="1" uname="n1" {HERE}><lrm id="1"><lrm_resources>{history}</lrm_resources></lrm>
             </node_state><node_state id="2" uname="n2" {state}><lrm id="2">
-            <lrm_resources>{history_of_n2}</lrm_resources></lrm></node_state></status></cib>"#
+            <lrm_resources>{history_of_n2}</lrm_resources></lrm></node_state><tickets>{tickets}</tickets></status></cib>"#
         );
         let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
         problems(&cib, Timestamp::utc(NOW), fencings)
