@@ -78,7 +78,7 @@ impl Situation<'_> {
                 // A score from before the restart stays until the primary's next monitor.
                 let is_early = self
                     .replicas_on(node)
-                    .any(|one| self.now - rollout.stepped_at <= self.score_age_s(one));
+                    .any(|one| self.now - rollout.stepped_at <= score_age_s(self.cib, &one.id));
                 let obstacle =
                     self.why_not_back(node).or_else(|| is_early.then(|| catching_up(node)));
                 unless(obstacle, RolloutStep::Finish)
@@ -157,15 +157,14 @@ impl Situation<'_> {
             |one: &ResourceStatus| one.active.iter().any(|active| active.role == "promoted");
         self.on(node).filter(move |one| has_primary(one) && one.role_on(node) != Some("promoted"))
     }
+}
 
-    /// The longest interval of a resource's monitors.
-    fn score_age_s(self, resource: &ResourceStatus) -> i64 {
-        let parts = edit::resource(self.cib, &resource.id)
-            .into_iter()
-            .flat_map(|e| self.cib.descendants(e));
-        let intervals = parts.filter_map(|e| duration_ms(self.cib.attr(e, "interval")?));
-        intervals.max().map_or(0, |ms| (ms / 1000).min(MAX_SCORE_AGE_S))
-    }
+/// The longest interval of a resource's monitors. One that is too rare to wait for only counts if there is no other.
+fn score_age_s(cib: &Document, resource: &str) -> i64 {
+    let parts = edit::resource(cib, resource).into_iter().flat_map(|it| cib.descendants(it));
+    let intervals = parts.filter_map(|it| duration_ms(cib.attr(it, "interval")?));
+    let seconds = intervals.filter(|ms| *ms > 0).map(|ms| ms / 1000);
+    seconds.max_by_key(|s| (*s <= MAX_SCORE_AGE_S, *s)).map_or(0, |s| s.min(MAX_SCORE_AGE_S))
 }
 
 fn catching_up(node: &str) -> String {
@@ -272,5 +271,28 @@ pub fn preview(
         let leaving = switch(NodeState::Standby(Lifetime::Permanent))?;
         let returning = if returns { switch(NodeState::Online)? } else { Preview::default() };
         turns.push(RestartTurn { node, leaving, returning, warning });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use lockstep_engine::parse::Limits;
+
+    use super::*;
+
+    #[test]
+    fn a_daily_check_does_not_make_each_machine_wait_longer() {
+        for (intervals, expected_s) in
+            [(["0", "5s", "11s"], 11), (["0", "5s", "25h"], 5), (["0", "1h", "25h"], 120)]
+        {
+            let operations =
+                String::from_iter(intervals.map(|it| format!(r#"<op interval="{it}"/>"#)));
+            let text = format!(
+                r#"<cib><configuration><resources><primitive id="db"><operations>{operations}</operations></primitive>
+                </resources></configuration></cib>"#
+            );
+            let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
+            assert_eq!(score_age_s(&cib, "db"), expected_s, "{intervals:?}");
+        }
     }
 }
