@@ -108,7 +108,7 @@ impl Situation<'_> {
         steps.may_have_arrived = may_have_arrived;
         let leaves_service = inventory
             .is_some_and(|all| all.running.keys().any(|resource| !steps.has_stop_of(resource)));
-        if goal == Goal::Policy && leaves_service {
+        if leaves_service {
             steps.unstoppable = Vec::from_iter(unstoppable::on(&cib, node, time));
         }
         // A service that is unmanaged here may be managed for the others. They would count on this node's watchdog.
