@@ -238,7 +238,10 @@ impl World {
             "AFTERMATH: n{} is lost for good; survival is promised: {is_promised}",
             machine + 1
         );
-        self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
+        // A guest has no hardware that could stay broken. The next start of its machine brings it back.
+        if !self.is_guest(machine) {
+            self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
+        }
         self.power_off(machine);
         let changes = self.summary.acknowledged;
         self.enter(Stage::Lost { machine, at_us: self.now, promised, changes });

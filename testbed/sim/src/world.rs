@@ -386,6 +386,11 @@ impl World {
         self.queue.push(Reverse(Scheduled { at, event: Box::new(event) }));
     }
 
+    /// Ends the connections between all controllers, with the packets that are under way or unread.
+    pub(super) fn drop_packets(&mut self) {
+        self.queue.retain(|Reverse(scheduled)| !matches!(*scheduled.event, Event::Packet(_)));
+    }
+
     /// Schedules an event after a random time with this mean.
     pub(super) fn after_about(&mut self, mean: u64, event: Event) {
         let delay = 1 + self.random.below(2 * mean);

@@ -92,6 +92,7 @@ impl World {
                 self.lose_power(machine, false);
             }
         }
+        self.drop_packets();
         for (machine, disks) in self.machines.iter_mut().zip(snapshot.disks) {
             (machine.log_disk, machine.journal_disk, machine.tenancy) = disks;
         }

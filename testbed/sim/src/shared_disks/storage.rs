@@ -60,8 +60,9 @@ impl Storage {
         self.faults.get(&path).filter(|(_, until)| now < *until).map(|(fault, _)| *fault)
     }
 
+    /// A request that has hung reaches its disk a moment after the end of the fault.
     pub(super) fn has_fault(&self, now: u64) -> bool {
-        self.faults.values().any(|(_, until)| now < *until)
+        self.faults.values().any(|(_, until)| now <= until.saturating_add(LATENCY_US))
     }
 
     /// The time that a request needs to reach its disk.
