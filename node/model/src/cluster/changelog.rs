@@ -216,7 +216,6 @@ impl Cluster {
     pub(super) fn original_for(&self, command: &Command) -> Option<Original> {
         let cib = &self.cib;
         let scope = match command {
-            _ if !self.cib.has(Feature::RecordsChanges) => return None,
             Command::ReplaceConfig { .. }
             | Command::PatchConfig { .. }
             | Command::Rename { .. } => Scope::All,

@@ -16,10 +16,12 @@ use lockstep_engine::value::boolean;
 
 use super::event::What;
 use super::levels::feature::Feature;
+use super::levels::versions::OLDEST_RUNNING;
+use super::plans::action::expected_code;
 use super::plans::policy::{ActionResult, Planned, Policy, guarded};
 use super::plans::prospects::Prospects;
 use super::status::{self, TransitionKey};
-use crate::orders::{OrderKey, ResultCode};
+use crate::orders::{OrderKey, Outcome};
 
 /// The engine's input, before its corrections. It reads as its document.
 pub(crate) struct Cib {
@@ -52,20 +54,13 @@ impl Cib {
         feature.is_in(self.level)
     }
 
-    pub(crate) fn has_lives(&self) -> bool {
-        self.has(Feature::HasLives)
+    /// Whether the level is that of an early release, whose entries [`replay`](super::levels::replay) applies.
+    pub(crate) fn is_replayed(&self) -> bool {
+        self.level < OLDEST_RUNNING
     }
 
     pub(crate) fn has_claims(&self) -> bool {
         self.has(Feature::KeepsClaims)
-    }
-
-    pub(super) fn judges_by_kind(&self) -> bool {
-        self.has(Feature::JudgesOutcomesByKind)
-    }
-
-    pub(super) fn inquires(&self) -> bool {
-        self.has(Feature::LooksBeforeRecovery)
     }
 
     /// The plan with this number that the engine would make, without any correction.
@@ -112,9 +107,27 @@ impl Cib {
         status::option(self, "fencing-enabled").and_then(boolean) != Some(false)
     }
 
-    /// The exit code that decides what a result means, as this group's level understands it.
-    pub(super) fn meaning(&self, code: ResultCode) -> ResultCode {
-        Feature::meaning(code, self.level)
+    /// The entry for an agent's outcome.
+    pub(super) fn reported_result(
+        &self,
+        node: &str,
+        action: &GraphAction,
+        order: OrderKey,
+        outcome: &Outcome,
+    ) -> ActionResult {
+        let expected_rc = expected_code(action);
+        ActionResult {
+            rc: outcome.code.0,
+            op_status: i32::from(outcome.status as u8),
+            expected_rc,
+            exit_reason: outcome.reason.clone(),
+            transition_key: self.transition_key(order, expected_rc),
+            last_rc_change: outcome.began_at,
+            exec_ms: outcome.exec_ms,
+            queue_ms: outcome.queue_ms,
+            restart_for: outcome.restart_for.clone(),
+            node: node.to_owned(),
+        }
     }
 
     /// The result of an action that no agent has reported, as if it had just ended with the expected code.

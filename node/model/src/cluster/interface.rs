@@ -290,7 +290,7 @@ impl Cluster {
 
     /// Each node's latest streak of fencings; `None` if the group's level does not count them.
     pub fn fencing_streaks(&self) -> Option<impl Iterator<Item = (&str, &Streak)>> {
-        self.fencing.fencing_streaks(&self.cib)
+        self.cib.has(Feature::EndsFencingLoops).then(|| self.fencing.fencing_streaks())
     }
 
     pub(crate) fn is_about_to_be_held(&self, node: &str) -> bool {

@@ -47,9 +47,7 @@ impl Migrations {
             forgotten.extend(doubt_target(cib, node, &resource));
             forgotten.append(&mut doubt_stops_elsewhere(cib, nodes, node, &resource));
         }
-        if cib.has_lives() {
-            forget_settled_arrivals(&mut cib.xml, node);
-        }
+        forget_settled_arrivals(&mut cib.xml, node);
         let any = has_guests || !forgotten.is_empty();
         news.extend(forgotten);
         any

@@ -30,6 +30,7 @@ use super::life::{Life, Phase};
 use super::plans::action::{interval_ms, is_on_connection};
 use super::plans::kind::{Effect, Kind};
 use super::plans::policy::Reached;
+use super::refusal::Refusal;
 use super::status::{self, attributes};
 use crate::edit;
 use crate::orders::tenure::{Services, Tenant};
@@ -86,6 +87,20 @@ impl Nodes {
 
     pub(crate) fn is_online(&self, node: &str) -> bool {
         self.records.get(node).is_some_and(|record| record.online)
+    }
+
+    pub(super) fn absent(&self) -> impl Iterator<Item = &str> {
+        self.records.iter().filter(|(_, record)| !record.online).map(|(node, _)| node.as_str())
+    }
+
+    /// The record of a node, unless it has joined with another process since.
+    pub(super) fn record_of_process(
+        &self,
+        node: &str,
+        process: u64,
+    ) -> Result<&NodeRecord, Refusal> {
+        let record = self.records.get(node).ok_or_else(|| Refusal::UnknownNode(node.to_owned()))?;
+        Some(record).filter(|it| it.incarnation == process).ok_or(Refusal::Superseded)
     }
 
     /// Nodes have no phases below level 6.

@@ -5,7 +5,6 @@
 
 mod nodes;
 mod receivers;
-mod released;
 mod remote;
 mod services;
 

@@ -19,15 +19,16 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Rewriter;
 use lockstep_engine::time::Timestamp;
 
-use self::action::{is_on, is_start, is_switching_off, is_unfencing, resource};
+use self::action::{interval_ms, is_on, is_start, is_switching_off, is_unfencing, meta, resource};
 use self::agreement::Agreement;
 use self::history::{Endings, History, Record};
 use self::kind::{Kind, Then};
 use self::transition::{Progress, Transition};
 use super::cib::Cib;
-use super::levels::feature::Feature;
+use super::event::What;
 use super::levels::versions::Earlier;
-use crate::orders::{OrderKey, Report, ResultCode};
+use super::status::failures::{self, Failure};
+use crate::orders::{OrderKey, Outcome, Report, ResultCode};
 
 /// The latest plans, and the inputs of earlier ones.
 #[derive(Default)]
@@ -105,43 +106,92 @@ impl Plans {
         self.transition.iter().chain(&self.previous).any(|plan| plan.find(order).is_some())
     }
 
-    /// Ends the present plan, and saves the input of its successor.
-    pub(super) fn retire(&mut self, cib: &Cib, successor: Record) {
+    /// Counts the next plan, and returns the reason for it.
+    pub(super) fn begin_next(&mut self, number: u64) -> String {
+        self.planned = number;
+        self.wanted.take().unwrap_or_else(|| "periodic recheck".into())
+    }
+
+    /// Asks for another plan, and lets the present one begin nothing new. Returns whether that was still under way.
+    pub(super) fn abandon<'n>(
+        &mut self,
+        reason: &str,
+        absent: impl Iterator<Item = &'n str>,
+        news: &mut Vec<What>,
+    ) -> bool {
+        self.wanted.get_or_insert_with(|| reason.to_owned());
+        let Some(plan) =
+            self.transition.as_mut().filter(|it| it.aborted.is_some() || !it.is_over())
+        else {
+            return false;
+        };
+        if plan.aborted.is_none() {
+            plan.abort(reason);
+            news.push(What::Aborted { transition: plan.number, reason: reason.to_owned() });
+        }
+        // Waiting for a lost node to complete its actions would be pointless.
+        absent.for_each(|node| plan.lose(node));
+        true
+    }
+
+    /// Counts the failure of an action, unless it is to be ignored.
+    pub(super) fn count_failure(
+        &self,
+        cib: &mut Cib,
+        (node, resource): (&str, &str),
+        action: &GraphAction,
+        outcome: &Outcome,
+    ) {
+        if meta(action, "on_fail") != Some("ignore") {
+            let (task, interval_ms, at) = (&action.task, interval_ms(action), outcome.began_at);
+            let attributes = self.transition.as_ref().map(|plan| &plan.graph.attributes);
+            failures::count(
+                &mut cib.xml,
+                Failure { node, resource, task, interval_ms, at },
+                attributes,
+            );
+        }
+    }
+
+    /// Ends the present plan, and saves the input of its successor. The history drops routine plans first.
+    pub(super) fn retire(
+        &mut self,
+        cib: &Cib,
+        successor: Record,
+        is_routine: fn(&Endings, u64) -> bool,
+    ) {
         if let Some(transition) = &self.transition {
             self.endings.note(transition, cib.time);
         }
-        let drops_routine = cib.has(Feature::DropsRoutinePlans);
-        let is_routine = |plan| drops_routine && self.endings.is_routine(plan);
-        self.history.add_record(successor, is_routine);
+        self.history.add_record(successor, |plan| is_routine(&self.endings, plan));
         self.endings.keep_saved(&self.history);
         self.previous = self.transition.take();
     }
 
     /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,
     /// unless there was another result before.
-    pub(super) fn is_outdated_unfencing(&self, cib: &Cib, report: &Report) -> bool {
+    pub(super) fn is_outdated_unfencing(&self, report: &Report) -> bool {
         let mut plans = self.transition.iter().chain(&self.previous);
         let place = plans.find_map(|plan| Some((plan, plan.find(report.key)?)));
-        cib.has_lives()
-            && place.is_some_and(|(plan, synapse)| {
-                let is_old_failure =
-                    plan.number < self.planned && report.outcome.code != ResultCode::OK;
-                is_unfencing(plan.action(synapse))
-                    && (plan.progress(synapse) != Progress::Waiting || is_old_failure)
-            })
+        place.is_some_and(|(plan, synapse)| {
+            let is_old_failure =
+                plan.number < self.planned && report.outcome.code != ResultCode::OK;
+            is_unfencing(plan.action(synapse))
+                && (plan.progress(synapse) != Progress::Waiting || is_old_failure)
+        })
     }
 
     /// Asks for another plan, if one has to follow this action.
-    pub(super) fn plan_after(&mut self, cib: &Cib, action: &GraphAction) {
-        if cib.judges_by_kind() && Kind::of(action).row().success == Then::PlanAfterwards {
+    pub(super) fn plan_after(&mut self, action: &GraphAction) {
+        if Kind::of(action).row().success == Then::PlanAfterwards {
             self.wanted.get_or_insert_with(|| format!("{} has changed the status", action.key));
         }
     }
 
     /// Whether the plan is going to start a resource whose history this action has erased. Its agent has changed, and
     /// a probe has to come first: a start by a misspelt agent would ban the resource from its node.
-    pub(super) fn would_start_unprobed(&self, cib: &Cib, action: &GraphAction) -> bool {
-        cib.judges_by_kind() && Kind::of(action) == Kind::Delete && self.would_start(action)
+    pub(super) fn would_start_unprobed(&self, action: &GraphAction) -> bool {
+        Kind::of(action) == Kind::Delete && self.would_start(action)
     }
 
     /// Whether the plan has a start of an action's resource.

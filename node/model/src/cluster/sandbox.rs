@@ -18,6 +18,7 @@ use super::plans::action::is_on_connection;
 use super::plans::policy::{Digest, Policy};
 use super::plans::transition::Transition;
 use super::refusal::Refusal;
+use super::steps::results::Ordered;
 use super::{Cluster, status};
 use crate::orders::{OrderKey, Outcome, Report};
 
@@ -37,7 +38,7 @@ pub fn carry_out(
         // It spares the histories of lost nodes.
         let states = status::states(cib).map(|(node, state)| (node, status::is_member(cib, state)));
         cluster.nodes.records = records(cib, states);
-        cluster.derive_lives();
+        cluster.enter_level_6();
     }
     let mut news = Vec::new();
     cluster.carry_out(command, &mut news)?;
@@ -74,7 +75,7 @@ impl Sandbox {
         cluster.plans.planned = FIRST_PLAN;
         cluster.plans.wanted = Some("the sandbox is new".to_owned());
         cluster.nodes.find_remote_nodes(&mut cluster.cib);
-        cluster.derive_lives();
+        cluster.enter_level_6();
         cluster.note_watchdogs();
         Self(cluster)
     }
@@ -135,14 +136,14 @@ impl Sandbox {
         };
         let action = transition.action(synapse).clone();
         let key = OrderKey { transition: transition.number, action: action.id };
-        let node = action.node.as_ref().map_or("", |node| &node.name);
         let outcome = Outcome { began_at: self.0.cib.time, ..outcome };
         if is_on_connection(&action) {
             return self.apply(Command::Connection { key, outcome });
         }
-        self.0.result(node, synapse, &action, key, outcome, &mut Vec::new());
-        if action.to_task() == Task::Shutdown {
-            self.remove(node, true);
+        let ordered = Ordered { synapse, action, order: key };
+        self.0.result(ordered.node(), &ordered, outcome, &mut Vec::new());
+        if ordered.action.to_task() == Task::Shutdown {
+            self.remove(ordered.node(), true);
         }
     }
 

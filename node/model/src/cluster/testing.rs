@@ -197,7 +197,9 @@ pub fn node_up(node: &str, journal: u64, incarnation: u64) -> Command {
 /// The command as an executor of this version causes it. Each of its processes follows a boot.
 pub fn with_tenure(command: Command, cluster: &Cluster) -> Command {
     match command {
-        Command::NodeUp { node, journal, incarnation, acknowledged } if cluster.cib.has_lives() => {
+        Command::NodeUp { node, journal, incarnation, acknowledged }
+            if !cluster.cib.is_replayed() =>
+        {
             let tenure = Some(Tenure { machine: 0, boot: incarnation, number: incarnation });
             let tenant = Tenant { journal, process: incarnation, tenure };
             let services = Services::new();

@@ -43,7 +43,7 @@ impl Cluster {
         if members.is_empty() {
             // The first nodes that join get it.
             self.ticket_holders.remove(ticket);
-        } else if self.cib.has_lives() {
+        } else {
             self.ticket_holders.insert(ticket.to_owned(), members);
         }
     }

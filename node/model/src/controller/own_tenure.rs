@@ -119,7 +119,7 @@ impl Controller {
             return;
         }
         // An ended tenure never returns. But a request can be withdrawn, and earlier levels let a fenced process back in.
-        let is_final = self.own.is_caught_up || self.cluster.cib.has_lives();
+        let is_final = self.own.is_caught_up || !self.cluster.cib.is_replayed();
         let leaves = match life.phase {
             Phase::Up if self.leaving.is_none() && self.own.is_caught_up => {
                 let request = attributes::shutdown_asked(self.cluster.cib(), node);

@@ -17,7 +17,10 @@ fn the_methods_of_the_cluster_call_each_other_in_one_direction() {
         }
     }
     let graph = graph(&texts);
-    assert!(graph["cluster"].contains("cluster/steps/results"), "the calls are no longer found");
+    assert!(
+        graph["cluster/steps/commands"].contains("cluster/steps/results"),
+        "the calls are no longer found"
+    );
     let found = in_circles(&graph);
     assert!(found.is_empty(), "move what these share below them:\n{}\n", found.join("\n"));
 }

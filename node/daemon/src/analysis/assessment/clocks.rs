@@ -9,7 +9,7 @@ use crate::analysis::problems::{Problem, duration};
 pub(super) fn problems(known: &Knowledge) -> Vec<Problem> {
     let wrong =
         known.health.wrong_clocks.iter().map(|(node, ahead_s)| wrong_clock(known, node, *ahead_s));
-    wrong.chain(known.health.time_ahead_s.map(time_ahead)).chain(other_zones(known)).collect()
+    wrong.chain(other_zones(known)).collect()
 }
 
 fn wrong_clock(known: &Knowledge, node: &str, ahead_s: i64) -> Problem {
@@ -32,12 +32,6 @@ fn wrong_clock(known: &Knowledge, node: &str, ahead_s: i64) -> Problem {
         .because(&format!("it is {difference} {direction} the cluster's time"))
         .at(node)
         .advised(ADVICE)
-}
-
-fn time_ahead(ahead_s: i64) -> Problem {
-    Problem::new(Severity::Error, format!("The cluster's time is {} ahead", duration(ahead_s)))
-        .because("a wrong clock has moved it, so failures and bans do not expire when they should")
-        .advised("let the cluster rise to level 6, which sets its time right: upgrade all controllers, and do not hold the level")
 }
 
 /// Zones only matter to rules about the time.

@@ -41,7 +41,7 @@ impl Cib {
 
     /// Whether another member than `host` has the connection to a node. The stop after its migration does not end it.
     pub(in crate::cluster) fn has_moved(&self, node: &str, host: &str) -> bool {
-        self.has_lives() && self.connections(node).any(|connection| connection.host != host)
+        self.connections(node).any(|connection| connection.host != host)
     }
 
     pub(in crate::cluster) fn connections(&self, node: &str) -> impl Iterator<Item = Connection> {

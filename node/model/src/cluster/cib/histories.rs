@@ -68,7 +68,7 @@ impl Cib {
     /// The resources that may run on a node, by their histories or marks.
     pub(in crate::cluster) fn open_histories(&self, node: &str) -> Vec<(String, AgentName)> {
         let (cib, level) = (self, self.level);
-        let state = status::find_state(cib, node).filter(|_| self.has_lives());
+        let state = status::find_state(cib, node);
         let histories = state.into_iter().flat_map(|state| status::histories(cib, state));
         let open =
             histories.filter(|(_, it)| status::is_trace(cib, *it) || may_run(cib, *it, level));
@@ -126,13 +126,9 @@ impl Cib {
         resource: &str,
     ) -> Option<What> {
         status::resource_history(self, node, resource)?;
-        let has_failed = self.has_lives() && status::last_change_failed(self, node, resource);
+        let has_failed = status::last_change_failed(self, node, resource);
         (!has_failed && self.role_on(node, resource) == Role::Stopped).then(|| {
-            if self.has_lives() {
-                erase_entries(&mut self.xml, node, resource, self.level);
-            } else {
-                status::forget_resource(&mut self.xml, node, resource);
-            }
+            erase_entries(&mut self.xml, node, resource, self.level);
             What::Cleaned { resource: resource.to_owned(), node: node.to_owned() }
         })
     }

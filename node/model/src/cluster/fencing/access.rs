@@ -13,7 +13,6 @@ use lockstep_engine::parse::Document;
 
 use super::devices::{Configured, fence_devices, may_outlive};
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::is_switching_off;
@@ -36,8 +35,7 @@ pub(in crate::cluster) fn devices_in_use(
     nodes: &Nodes,
 ) -> Option<Vec<Configured>> {
     let is_unfenced = |node: &String| attributes::transient(cib, node, UNFENCED).is_some();
-    (cib.has(Feature::UnfencesAfterChanges) && nodes.records.keys().any(is_unfenced))
-        .then(|| fence_devices(cib, plans))
+    nodes.records.keys().any(is_unfenced).then(|| fence_devices(cib, plans))
 }
 
 /// Whether an unfencing could undo the fencing with this report.
@@ -102,15 +100,11 @@ fn is_incidental(name: &str) -> bool {
             .any(|part| name.contains(part))
 }
 
-/// Records that devices unfenced a node. The engine reads this. Returns whether the group's level supports it.
-pub(in crate::cluster) fn is_let_in(cib: &mut Cib, node: &str, order: OrderKey) -> bool {
-    if !cib.has(Feature::LetsNodesIn) {
-        return false;
-    }
+/// Records that devices unfenced a node. The engine reads this.
+pub(in crate::cluster) fn let_in(cib: &mut Cib, node: &str, order: OrderKey) {
     let at = cib.time.to_string();
     renew_unfencing(cib, node, order);
     attributes::set_transient(&mut cib.xml, node, UNFENCED, Some(&at));
-    true
 }
 
 /// Has each node unfenced again whose fencing the outgoing plan may have ordered. The result may be lost with its

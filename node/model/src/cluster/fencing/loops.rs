@@ -13,7 +13,6 @@ use super::cause::{self, FencingCause};
 use crate::cluster::cib::Cib;
 use crate::cluster::command::Cleanup;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
@@ -111,14 +110,10 @@ impl Fencing {
         self.loops.admitted.contains(node)
     }
 
-    /// Each node's latest streak of fencings; `None` if the group's level does not count them.
-    pub(in crate::cluster) fn fencing_streaks(
-        &self,
-        cib: &Cib,
-    ) -> Option<impl Iterator<Item = (&str, &Streak)>> {
+    /// Each node's latest streak of fencings.
+    pub(in crate::cluster) fn fencing_streaks(&self) -> impl Iterator<Item = (&str, &Streak)> {
         let all = self.loops.streaks.iter();
-        let latest = all.filter_map(|(node, streaks)| Some((node.as_str(), streaks.last()?)));
-        ends_fencing_loops(cib).then_some(latest)
+        all.filter_map(|(node, streaks)| Some((node.as_str(), streaks.last()?)))
     }
 
     /// Whether the planned fencing of a node will begin a hold.
@@ -140,9 +135,6 @@ impl Fencing {
         plans: &Plans,
         nodes: &Nodes,
     ) {
-        if !ends_fencing_loops(cib) {
-            return;
-        }
         let earlier = std::mem::take(&mut self.loops.planned);
         let synapses = plans.transition.iter().flat_map(|plan| &plan.graph.synapses);
         let fencings = synapses.filter(|synapse| is_switching_off(&synapse.action));
@@ -166,7 +158,7 @@ impl Fencing {
 
     /// Records that a take-over is fencing a lost node, for which there is no plan.
     pub(in crate::cluster) fn note_take_over(&mut self, cib: &Cib, node: &str) {
-        if ends_fencing_loops(cib) && status::is_expected(cib, node) {
+        if status::is_expected(cib, node) {
             let planned = &mut self.loops.planned;
             planned.entry(node.to_owned()).or_insert(FencingCause::Lost);
         }
@@ -235,10 +227,6 @@ impl Fencing {
             news.push(What::Admitted { node: node.clone() });
         }
     }
-}
-
-fn ends_fencing_loops(cib: &Cib) -> bool {
-    cib.has(Feature::EndsFencingLoops)
 }
 
 /// Why a new plan fences a node, unless that does not count. The loss of a remote node is a failure of its

@@ -10,7 +10,6 @@ use super::Fencing;
 use super::devices::{Configured, disabled_fence_devices};
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
 use crate::cluster::status;
@@ -46,6 +45,17 @@ pub struct FencingRecord {
 }
 
 impl FencingRecord {
+    /// The record of a node that was switched off while there was no quorum.
+    pub(in crate::cluster) fn of_take_over(
+        at: i64,
+        target: String,
+        action: String,
+        by: String,
+        detail: String,
+    ) -> Self {
+        Self { at, target, action, by: Some(by), succeeded: true, detail }
+    }
+
     /// Whether the target was switched off, if only for a moment.
     pub fn is_off(&self) -> bool {
         self.succeeded && !self.action.eq_ignore_ascii_case("on")
@@ -128,7 +138,7 @@ impl Fencing {
         let operators = nodes.possible_operators(&target.name);
         let most = attempts.unwrap_or(MAX_ATTEMPTS).saturating_mul(operators);
         let failures = self.failures.get(&target.name);
-        cib.has(Feature::GivesUpFencing) && failures.is_some_and(|failures| *failures >= most)
+        failures.is_some_and(|failures| *failures >= most)
     }
 
     /// The devices that have fenced a node since its last unfencing.

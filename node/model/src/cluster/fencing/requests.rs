@@ -12,7 +12,6 @@ use lockstep_engine::graph::GraphAction;
 use super::Fencing;
 use crate::cluster::cib::Cib;
 use crate::cluster::command::PowerAction;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::status::attributes::TERMINATE;
 use crate::cluster::status::{self, attributes, fencing_request};
@@ -111,10 +110,7 @@ impl Fencing {
             return;
         };
         let is_online = nodes.is_online(target);
-        if cib.has(Feature::FencesOnRequest)
-            && is_online
-            && attributes::transient(cib, target, attributes::TERMINATE).is_some()
-        {
+        if is_online && attributes::transient(cib, target, attributes::TERMINATE).is_some() {
             attributes::set_transient(&mut cib.xml, target, attributes::TERMINATE, None);
             self.failures.remove(target);
         }

@@ -1,7 +1,6 @@
 //! The replicated state's part in fencing through shared disks.
 
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::is_switching_off;
 use crate::orders::{FENCE, Outcome, Report, ResultCode};
@@ -10,10 +9,7 @@ use crate::orders::{FENCE, Outcome, Report, ResultCode};
 /// target may have been trusted again meanwhile, and a trusted node runs on without reading its disks.
 pub(in crate::cluster) fn discount_late_pill(cib: &Cib, plans: &Plans, report: &mut Report) {
     let key = report.key;
-    if report.task != FENCE
-        || report.outcome.code != ResultCode::OK
-        || !cib.has(Feature::FencesThroughDisks)
-        || plans.awaited(key).is_some()
+    if report.task != FENCE || report.outcome.code != ResultCode::OK || plans.awaited(key).is_some()
     {
         return;
     }

@@ -9,7 +9,7 @@ use crate::cluster::status::{self, Presence};
 use crate::orders::OrderKey;
 
 impl Cluster {
-    pub(in crate::cluster) fn enter_level_7(&mut self) {
+    pub(super) fn enter_level_7(&mut self) {
         self.derive_claims();
         // Level 6 does not mark a guest that has joined before its connection has started.
         for node in Vec::from_iter(self.nodes.records.keys().cloned()) {

@@ -13,7 +13,6 @@ use super::Migrations;
 use super::survivors::has_survivor;
 use super::traces::{PENDING, forget_earlier_arrivals};
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{self, agent, is_on, meta, resource};
 use crate::cluster::plans::policy::ActionResult;
@@ -52,22 +51,15 @@ impl Migrations {
     }
 
     /// Records that the action of a migration may have had its effect.
-    pub(in crate::cluster) fn expect_arrival(&mut self, cib: &Cib, action: &GraphAction) {
+    pub(in crate::cluster) fn expect_arrival(&mut self, action: &GraphAction) {
         if let Some(target) = meta(action, "migrate_target") {
-            self.expect_arrival_on(cib, target, action);
+            self.expect_arrival_on(target, action);
         }
     }
 
     /// Records that the resource of an action may have been sent to a node, with the action's parameters.
-    pub(in crate::cluster) fn expect_arrival_on(
-        &mut self,
-        cib: &Cib,
-        target: &str,
-        action: &GraphAction,
-    ) {
-        if cib.has(Feature::RemembersArrivals)
-            && let Some((name, sent)) = resource(action).zip(parameter_for(action))
-        {
+    pub(in crate::cluster) fn expect_arrival_on(&mut self, target: &str, action: &GraphAction) {
+        if let Some((name, sent)) = resource(action).zip(parameter_for(action)) {
             self.arrivals.insert((target.to_owned(), name.to_owned()), sent);
         }
     }
@@ -106,7 +98,7 @@ impl Migrations {
         });
         let open = open.map(|at| (transition.order_of(at), transition.action(at).clone()));
         for (order, action) in &open.collect::<Vec<_>>() {
-            self.expect_arrival(cib, action);
+            self.expect_arrival(action);
             let wanted = action::expected_code(action);
             let resource = action.primitive.as_ref().map(|primitive| &primitive.id);
             let result = ActionResult {

@@ -127,8 +127,7 @@ impl Migrations {
         name: &str,
         outcome: &Outcome,
     ) {
-        if cib.inquires()
-            && outcome.status == Status::Done
+        if outcome.status == Status::Done
             && !self.inquiries.contains_key(name)
             && cib.migratable().contains(name)
         {
@@ -146,7 +145,7 @@ impl Migrations {
         node: &str,
         name: &str,
     ) -> bool {
-        if !cib.inquires() || !cib.migratable().contains(name) {
+        if !cib.migratable().contains(name) {
             return false;
         }
         let runs_on = |node: &str| cib.role_on(node, name) != Role::Stopped;
@@ -203,7 +202,7 @@ impl Migrations {
         outcome: &Outcome,
     ) {
         let ends = meta(action, "migrate_source").zip(meta(action, "migrate_target"));
-        let Some((source, target)) = ends.filter(|_| cib.inquires()) else {
+        let Some((source, target)) = ends else {
             return;
         };
         // An agent that is still running may yet complete the migration.
@@ -234,7 +233,7 @@ impl Migrations {
         node: &str,
         names: &[String],
     ) -> bool {
-        if !cib.inquires() || names.is_empty() {
+        if names.is_empty() {
             return false;
         }
         let migratable = cib.migratable();
@@ -410,7 +409,7 @@ pub(in crate::cluster) fn stops_after_migrations<'a>(
         action.kind == GraphActionKind::Resource && action.to_task() == Task::Stop
     };
     let stops = actions.filter(is_stop).filter(|stop| {
-        let place = resource(stop).zip(stop.node.as_ref()).filter(|_| cib.inquires());
+        let place = resource(stop).zip(stop.node.as_ref());
         place.is_some_and(|(name, node)| {
             !busy.contains(name) && traces::has_arrived(cib, &node.name, name)
         })

@@ -139,9 +139,6 @@ fn circumstances(cib: &Cib, node: &str) -> (String, bool) {
 impl Migrations {
     /// Before a plan: removes the marks that no longer apply.
     pub(in crate::cluster) fn retire_marks(&self, cib: &mut Cib, plans: &Plans, now: Timestamp) {
-        if !cib.inquires() {
-            return;
-        }
         for Mark { node, resource, .. } in found(cib) {
             if !has_running(cib, &node, &resource) {
                 remove(&mut cib.xml, FOUND, &node, &resource);

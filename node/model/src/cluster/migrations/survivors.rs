@@ -20,7 +20,7 @@ pub(super) fn has_survivor(cib: &Document, history: ElementId) -> bool {
 pub(super) fn has_any_survivor(cib: &Cib, nodes: &Nodes, resource: &str) -> bool {
     let mut histories =
         nodes.records.keys().filter_map(|node| status::resource_history(cib, node, resource));
-    cib.has_lives() && histories.any(|history| has_survivor(cib, history))
+    histories.any(|history| has_survivor(cib, history))
 }
 
 /// If an agent of a resource has survived its kill on `node`: has the resource probed where it counts as stopped.
@@ -34,7 +34,7 @@ pub(in crate::cluster) fn doubt_stops_elsewhere(
         let history = status::resource_history(cib, node, resource);
         history.into_iter().flat_map(|history| status::entries(cib, history))
     };
-    if !cib.has_lives() || !entries(node).any(|entry| entry.code() == Some(UNKILLABLE.0)) {
+    if !entries(node).any(|entry| entry.code() == Some(UNKILLABLE.0)) {
         return Vec::new();
     }
     let others = Vec::from_iter(nodes.records.keys().filter(|other| *other != node).cloned());

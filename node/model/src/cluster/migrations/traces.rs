@@ -58,11 +58,17 @@ fn lacks_first_half(cib: &Cib, plan: &Transition, synapse: u32) -> bool {
 /// Has the target of a migration without a result probed. The lost source may have gone on with the migration
 /// after the target had said that the resource does not run there.
 pub(super) fn doubt_target(cib: &mut Cib, node: &str, resource: &str) -> Option<What> {
-    let history = status::resource_history(cib, node, resource)?;
-    let (entry, target, _) = sent_from(cib, history)?;
-    let is_in_doubt = cib.has(Feature::DoubtsOpenMigrations)
-        && cib.attr(entry, "op-status").and_then(|text| text.parse().ok()) == Some(PENDING);
-    is_in_doubt.then(|| cib.probe_if_stopped(&target, resource))?
+    cib.probe_if_stopped(&pending_target(cib, node, resource)?, resource)
+}
+
+/// The target of a migration from a node that has no result.
+pub(in crate::cluster) fn pending_target(
+    cib: &Document,
+    node: &str,
+    resource: &str,
+) -> Option<String> {
+    let (entry, target, _) = sent_from(cib, status::resource_history(cib, node, resource)?)?;
+    (cib.attr(entry, "op-status")?.parse() == Ok(PENDING)).then_some(target)
 }
 
 /// Makes a copy of the present state say that whatever was being migrated to `node` runs there.
@@ -292,7 +298,7 @@ pub(in crate::cluster) fn sent_from(
     })
 }
 
-pub(super) fn resources_with_history(cib: &Document, node: &str) -> BTreeSet<String> {
+pub(in crate::cluster) fn resources_with_history(cib: &Document, node: &str) -> BTreeSet<String> {
     let state = status::find_state(cib, node).into_iter();
     let histories = state.flat_map(|state| status::histories(cib, state));
     histories.map(|(resource, _)| resource.to_owned()).collect()

@@ -34,13 +34,13 @@ impl Nodes {
     }
 
     /// The names of the resources that plans probe. Guests and bundles imply some that the configuration does not list:
-    /// connections, containers and addresses. The released levels take those for removed.
+    /// connections, containers and addresses. Replayed levels take those for removed.
     pub(in crate::cluster) fn configured_or_implied(&self, cib: &Cib) -> BTreeSet<String> {
         let mut tops = edit::section(cib, "resources").into_iter().flat_map(|it| cib.children(it));
         let has_implied = !self.machines.is_empty() || tops.any(|it| cib.name(it) == "bundle");
         let read = || guarded(|| resolve(cib, Timestamp::utc(0)).ok()).flatten();
         let mut names = configured_primitives(cib);
-        if let Some((_, roster)) = (cib.has_lives() && has_implied).then(read).flatten() {
+        if let Some((_, roster)) = (!cib.is_replayed() && has_implied).then(read).flatten() {
             let primitives = roster.resources.iter().filter(|it| it.agent().is_some());
             names.extend(primitives.map(|it| it.config_id.to_string()));
         }
@@ -74,7 +74,7 @@ impl Nodes {
         guest: &str,
         host: &str,
     ) {
-        if cib.has_lives() && self.is_guest(guest) {
+        if self.is_guest(guest) {
             let hosts = cib.connections(guest).map(|it| it.host);
             for earlier in Vec::from_iter(hosts.filter(|it| it != host)) {
                 status::forget_resource(&mut cib.xml, &earlier, guest);
@@ -84,8 +84,7 @@ impl Nodes {
 
     /// The guests whose connections are on hosts where a later probe has not found their machines, each with that host.
     pub(in crate::cluster) fn stale_connections(&self, cib: &Cib) -> Vec<(String, String)> {
-        let guests = self.machines.iter().filter(|_| cib.has_lives());
-        let stale = guests.filter_map(|(guest, machine)| {
+        let stale = self.machines.iter().filter_map(|(guest, machine)| {
             let Connection { host, .. } = cib.connection(guest)?;
             let history = status::resource_history(cib, &host, machine)?;
             let began = start_of_connection(cib, &host, guest);

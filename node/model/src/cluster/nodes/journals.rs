@@ -26,14 +26,14 @@ impl Nodes {
     /// Looks at a report before it is applied.
     pub(in crate::cluster) fn note_new_service(&mut self, cib: &Cib, node: &str, report: &Report) {
         let was_stopped = || cib.role_on(node, &report.resource) == Role::Stopped;
-        let may_add = || match report.task.as_str() {
+        let may_add = match report.task.as_str() {
             "start" => !report.outcome.is_unrecorded(),
             "migrate_from" => was_stopped(),
             "monitor" => report.outcome.has_found_service() && was_stopped(),
             REMAINS => report.outcome.code != ResultCode::NOT_RUNNING && was_stopped(),
             _ => false,
         };
-        if cib.has_lives() && may_add() {
+        if may_add {
             self.latest_services.insert(node.to_owned(), report.sequence);
         }
     }

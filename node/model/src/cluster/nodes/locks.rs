@@ -28,8 +28,8 @@ pub(in crate::cluster) fn record_lock(
     action: &GraphAction,
     outcome: &Outcome,
 ) {
-    let since = action.shutdown_lock.filter(|_| cib.has_lives());
-    let Some((since, history)) = since.zip(status::resource_history(cib, node, resource)) else {
+    let history = status::resource_history(cib, node, resource);
+    let Some((since, history)) = action.shutdown_lock.zip(history) else {
         return;
     };
     let is_stopped = matches!(

@@ -12,6 +12,7 @@
 use super::Nodes;
 use crate::cluster::cib::Cib;
 use crate::cluster::levels::feature::Feature;
+use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 
@@ -63,9 +64,25 @@ impl Nodes {
         lost.filter_map(|node| Some((node.as_str(), cib.connection(node)?.monitor?)))
     }
 
-    /// The released levels only mark a node's state once its connection has started.
+    /// The lost node whose connection has the monitor that this order began.
+    pub(in crate::cluster) fn lost_with_monitor(
+        &self,
+        cib: &Cib,
+        key: OrderKey,
+    ) -> Result<String, Refusal> {
+        let found = self.lost_connections(cib).find(|(_, monitor)| monitor.0 == key);
+        found.map(|(node, _)| node.to_owned()).ok_or(Refusal::Superseded)
+    }
+
+    /// Ends the membership of the nodes that have become remote nodes.
+    pub(in crate::cluster) fn separate_remote_nodes(&self, cib: &mut Cib) {
+        for node in self.remote.keys() {
+            status::member_is_remote(&mut cib.xml, node);
+        }
+    }
+
     pub(in crate::cluster) fn show_as_remote(&self, cib: &mut Cib, node: &str) {
-        if cib.has_lives() && self.is_remote(node) {
+        if self.is_remote(node) {
             status::show_as_remote(&mut cib.xml, node);
         }
     }
@@ -86,9 +103,8 @@ impl Nodes {
     }
 
     /// The removed nodes whose connections are still configured.
-    pub(in crate::cluster) fn removed_remote_nodes(&self, cib: &Cib) -> Vec<String> {
-        let is_gone = |node: &&String| cib.has_lives() && self.is_removed(node);
-        self.remote_names().filter(is_gone).cloned().collect()
+    pub(in crate::cluster) fn removed_remote_nodes(&self) -> Vec<String> {
+        self.remote_names().filter(|node| self.is_removed(node)).cloned().collect()
     }
 
     /// Whether a node was a remote node or guest, and its connection is deleted and stopped. Its executor may still be

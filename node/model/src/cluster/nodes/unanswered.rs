@@ -28,7 +28,7 @@ pub(in crate::cluster) fn note_unanswered(
     resource: &str,
     outcome: &Outcome,
 ) {
-    if outcome.has_never_answered() && cib.has_lives() {
+    if outcome.has_never_answered() {
         let place = Unanswered { node: node.to_owned(), resource: resource.to_owned() };
         place.top_up(&mut cib.xml, Some(0));
     }

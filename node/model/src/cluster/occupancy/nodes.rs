@@ -14,10 +14,10 @@ use crate::orders::tenure::Tenant;
 impl<'c> Occupancy<'c> {
     /// The life of a node; `None` if it has never joined.
     pub(in crate::cluster) fn life(self, node: &str) -> Option<Cow<'c, Life>> {
-        if self.cib.has_lives() {
-            self.nodes.lives.get(node).map(Cow::Borrowed)
-        } else {
+        if self.cib.is_replayed() {
             self.derive_life(node).map(Cow::Owned)
+        } else {
+            self.nodes.lives.get(node).map(Cow::Borrowed)
         }
     }
 
@@ -61,9 +61,9 @@ impl<'c> Occupancy<'c> {
     ) -> Option<life::Refusal> {
         let life = self.life(node);
         let refusal = life::next(life.as_deref(), &self.hello(node, tenant, has_services)).err()?;
-        // The released levels take each process with the node's journal for the node.
+        // Replayed levels take each process with the node's journal for the node.
         let is_other = life.is_some_and(|life| life.tenant.journal != tenant.journal);
-        (self.cib.has_lives() || is_other || refusal != life::Refusal::NameIsTaken)
+        (!self.cib.is_replayed() || is_other || refusal != life::Refusal::NameIsTaken)
             .then_some(refusal)
     }
 
@@ -75,7 +75,7 @@ impl<'c> Occupancy<'c> {
 
     /// Whether a node stays in the configuration even if a new one lacks it, because a service may be running there.
     pub(in crate::cluster) fn has_to_stay(self, node: &str) -> bool {
-        if !self.cib.has_lives() {
+        if self.cib.is_replayed() {
             return self.is_online_or_expected(node);
         }
         self.nodes.lives.get(node).is_some_and(|life| {

@@ -45,11 +45,7 @@ impl Occupancy<'_> {
             Phase::Lost | Phase::Up | Phase::Parked(_) => self.nodes.is_removed(node),
         };
         self.nodes.remote.get(node) == Some(&Reached::Remote)
-            && self
-                .nodes
-                .lives
-                .get(node)
-                .map_or_else(|| self.cib.has_lives() && self.nodes.is_removed(node), is_away)
+            && self.nodes.lives.get(node).map_or_else(|| self.nodes.is_removed(node), is_away)
     }
 
     /// Whether what a node's history shows has to count as running, even if the node cannot be asked.
@@ -88,7 +84,7 @@ impl Occupancy<'_> {
     ) -> Vec<String> {
         let mut unmanaged = BTreeMap::new();
         let guests = self.nodes.machines.keys().filter(|guest| is_meant(guest)).filter(|guest| {
-            self.cib.connection(guest).filter(|_| self.cib.has_lives()).is_some_and(|it| {
+            self.cib.connection(guest).is_some_and(|it| {
                 let services = unmanaged
                     .entry(it.host)
                     .or_insert_with_key(|host| self.unmanaged_services(host));

@@ -6,7 +6,6 @@ use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use super::action::{interval_ms, meta};
-use crate::cluster::cib::Cib;
 use crate::orders::Outcome;
 
 /// A kind of action.
@@ -133,16 +132,11 @@ impl Kind {
 }
 
 /// What follows a result. An action whose outcome is unknown may not have run, so it is planned again.
-pub(in crate::cluster) fn then(
-    cib: &Cib,
-    action: &GraphAction,
-    outcome: &Outcome,
-    expected: bool,
-) -> Then {
+pub(in crate::cluster) fn then(action: &GraphAction, outcome: &Outcome, expected: bool) -> Then {
     let row = Kind::of(action).row();
     if expected {
         row.success
-    } else if cib.judges_by_kind() && !outcome.is_interrupted() {
+    } else if !outcome.is_interrupted() {
         row.failure
     } else {
         Then::Recover

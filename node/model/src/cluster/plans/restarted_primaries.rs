@@ -8,16 +8,11 @@ use lockstep_engine::graph::GraphAction;
 
 use super::Plans;
 use super::action::{expected_code, is_on, resource};
-use crate::cluster::cib::Cib;
 use crate::orders::ResultCode;
 
 impl Plans {
     /// Whether the plan restarts the instance that this action has demoted, and takes it for a primary afterwards.
-    pub(in crate::cluster) fn would_stay_unpromoted(
-        &self,
-        cib: &Cib,
-        action: &GraphAction,
-    ) -> bool {
+    pub(in crate::cluster) fn would_stay_unpromoted(&self, action: &GraphAction) -> bool {
         let (Some(plan), Some(node)) = (&self.transition, &action.node) else { return false };
         let open = |task| {
             let all = plan.open_actions().map(|(_, it)| it);
@@ -25,8 +20,7 @@ impl Plans {
         };
         let here = |task| open(task).filter(|it| is_on(it, &node.name));
         let expects_primary = |it| expected_code(it) == ResultCode::RUNNING_PROMOTED.0;
-        cib.has_lives()
-            && action.to_task() == Task::Demote
+        action.to_task() == Task::Demote
             && here(Task::Start).next().is_some()
             && here(Task::Promote).next().is_none()
             && (here(Task::Monitor).any(expects_primary) || open(Task::Promote).next().is_none())

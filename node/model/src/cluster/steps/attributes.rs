@@ -2,6 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::cluster::attributes::Ids;
+use crate::cluster::cib::Cib;
 use crate::cluster::command::{Cleanup, CleanupOperation, Lifetime, PowerAction};
 use crate::cluster::event::What;
 use crate::cluster::fencing::access::{devices_in_use, outdate_unfencings};
@@ -15,6 +16,21 @@ use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes, base_name, fencing_request};
 use crate::orders::UNRECORDED;
 
+/// A new value of a node's attribute, or its end.
+pub(in crate::cluster) struct Setting {
+    pub(in crate::cluster) node: String,
+    pub(in crate::cluster) name: String,
+    pub(in crate::cluster) value: Option<String>,
+    pub(in crate::cluster) lifetime: Lifetime,
+}
+
+/// Whether a setting asks to fence a node that is not a member. The engine would take it for fenced, and call no device.
+pub(in crate::cluster) fn is_fencing_request(cib: &Cib, setting: &Setting) -> bool {
+    (setting.name.as_str(), setting.lifetime) == (attributes::TERMINATE, Lifetime::Transient)
+        && setting.value.as_deref().is_some_and(attributes::asks_for_fencing)
+        && status::member_since(cib, &setting.node).is_none()
+}
+
 impl Cluster {
     pub(in crate::cluster) fn set_attribute(
         &mut self,
@@ -27,19 +43,25 @@ impl Cluster {
         if status::node_id(&self.cib, &node).is_none() {
             return Err(Refusal::UnknownNode(node));
         }
-        // The engine would take a node that is not a member for fenced, and call no device.
-        if self.cib.has(Feature::FencesInAnyState)
-            && (name.as_str(), lifetime) == (attributes::TERMINATE, Lifetime::Transient)
-            && value.as_deref().is_some_and(attributes::asks_for_fencing)
-            && status::member_since(&self.cib, &node).is_none()
-        {
-            return self.request_fencing(node, None, news);
+        let setting = Setting { node, name, value, lifetime };
+        if is_fencing_request(&self.cib, &setting) {
+            return self.request_fencing(setting.node, None, news);
         }
         if lifetime == Lifetime::Transient {
-            hidden_attributes::forget_one(&mut self.cib.xml, &node, &name);
-            self.update_marks(&node, &name, value.as_deref(), news);
+            hidden_attributes::forget_one(&mut self.cib.xml, &setting.node, &setting.name);
+            self.update_marks(&setting.node, &setting.name, setting.value.as_deref(), news);
         }
-        let ids = if self.cib.has(Feature::MakesValidIds) { Ids::Valid } else { Ids::Unchecked };
+        self.write_attribute(setting, Ids::Valid, news);
+        Ok(())
+    }
+
+    pub(in crate::cluster) fn write_attribute(
+        &mut self,
+        setting: Setting,
+        ids: Ids,
+        news: &mut Vec<What>,
+    ) {
+        let Setting { node, name, value, lifetime } = setting;
         // Rules may choose the parameters of a fence device by this attribute.
         let devices = if lifetime == Lifetime::Permanent {
             devices_in_use(&self.cib, &self.plans, &self.nodes)
@@ -60,7 +82,6 @@ impl Cluster {
             self.interrupt(&format!("attribute {name} of {node} changed"), news);
             news.push(What::Attribute { node, name, value });
         }
-        Ok(())
     }
 
     pub(in crate::cluster) fn request_fencing(
@@ -141,11 +162,11 @@ impl Cluster {
     /// Follows the change of a transient attribute. An operator who sets the standby of an emptied node takes it over.
     /// One who ends it also removes the mark.
     fn update_marks(&mut self, node: &str, name: &str, value: Option<&str>, news: &mut Vec<What>) {
-        if HINDRANCES.contains(&name) && value.is_none() && self.cib.has_lives() {
+        if HINDRANCES.contains(&name) && value.is_none() {
             self.forgive_refusals(node, news);
-        } else if name == UNSTEADY && self.cib.has(Feature::AvoidsUnsteadyNodes) {
+        } else if name == UNSTEADY {
             remember(&mut self.cib.xml, node, value.is_some());
-        } else if name == STANDBY && self.cib.has_lives() {
+        } else if name == STANDBY {
             attributes::set_transient(&mut self.cib.xml, node, EMPTIED, None);
             if value.is_none() && remembered(&self.cib).any(|it| it == node) {
                 attributes::set_transient(&mut self.cib.xml, node, UNSTEADY, None);

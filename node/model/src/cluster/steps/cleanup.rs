@@ -28,6 +28,49 @@ impl Cluster {
         what: &Cleanup,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
+        let places = self.begin_cleanup(what, news)?;
+        let configured = configured_primitives(&self.cib);
+        let unreached =
+            self.nodes.lives.keys().filter(|node| self.occupancy().is_out_of_reach(node));
+        let unreached = BTreeSet::from_iter(unreached.cloned());
+        let kept = self.occupancy().unmanaged_guests(|_| true);
+        let mut cleaned = Vec::new();
+        for (node, resource) in places {
+            if unreached.contains(&node)
+                // Only the failure of its connection has a remote node fenced.
+                || self.nodes.is_remote(&resource) && self.occupancy().is_lost_with_services(&resource)
+            {
+                continue;
+            }
+            let was_counted = clear_failures(&mut self.cib.xml, &node, &resource, what);
+            // A resource that was removed from the configuration is not probed. The engine stops
+            // it, and deletes its history.
+            let is_probed = configured.contains(base_name(&resource)) && !kept.contains(&resource);
+            let has_history = status::resource_history(&self.cib, &node, &resource).is_some();
+            let forgets = has_failure(&self.cib, &node, &resource, what.operation.as_ref())
+                || what.everything && is_probed && has_history;
+            if forgets && !what.everything && self.needs_its_history(&node, &resource) {
+                status::remove_entries(&mut self.cib.xml, &node, &resource, |it| it.has_failed());
+            } else if forgets {
+                let names = std::slice::from_ref(&resource);
+                self.migrations.doubt_guests(&self.cib, &self.plans, &node, names);
+                cleaned.append(&mut traces::forget_counterparts(&mut self.cib, &node, &resource));
+                erase_entries(&mut self.cib.xml, &node, &resource, self.cib.level);
+            }
+            if forgets || was_counted {
+                cleaned.push(What::Cleaned { resource, node });
+            }
+        }
+        self.end_cleanup(what, cleaned, news);
+        Ok(())
+    }
+
+    /// Checks the names in a cleanup, and ends the hold of its node. Returns the nodes and resources that it is about.
+    pub(in crate::cluster) fn begin_cleanup(
+        &mut self,
+        what: &Cleanup,
+        news: &mut Vec<What>,
+    ) -> Result<BTreeSet<(String, String)>, Refusal> {
         if let Some(node) = &what.node
             && status::find_state(&self.cib, node).is_none()
             && status::node_id(&self.cib, node).is_none()
@@ -41,66 +84,26 @@ impl Cluster {
             None => None,
         };
         self.fencing.admit(what, wanted.as_ref(), news);
-        let operation = what
-            .operation
-            .as_ref()
-            .map(|operation| (operation.task.as_str(), operation.interval_ms));
-        let new_way = self.cib.has(Feature::LearnsWhatRemains);
-        let configured = configured_primitives(&self.cib);
-        let unreached =
-            self.nodes.lives.keys().filter(|node| self.occupancy().is_out_of_reach(node));
-        let unreached = BTreeSet::from_iter(unreached.cloned());
-        let kept = self.occupancy().unmanaged_guests(|_| true);
-        let mut cleaned = Vec::new();
-        for (node, resource) in known(&self.cib) {
-            let base = base_name(&resource);
-            if what.node.as_ref().is_some_and(|wanted| *wanted != node)
-                || wanted.as_ref().is_some_and(|wanted| !wanted.contains(base))
-                || unreached.contains(&node)
-                // Only the failure of its connection has a remote node fenced.
-                || self.nodes.is_remote(&resource) && self.occupancy().is_lost_with_services(&resource)
-            {
-                continue;
-            }
-            // Counts use the name in the history, or the one that all instances share.
-            let mut counted = failures::clear(&mut self.cib.xml, &node, &resource, operation);
-            counted |= failures::clear(&mut self.cib.xml, &node, base, operation);
-            counted |= duplicates::clear(&mut self.cib.xml, &node, &resource);
-            counted |= marks::clear(&mut self.cib.xml, &node, &resource);
-            let failed = has_failure(&self.cib, &node, &resource, what.operation.as_ref());
-            let history = status::resource_history(&self.cib, &node, &resource).is_some();
-            // A resource that was removed from the configuration is not probed. The engine stops
-            // it, and deletes its history.
-            let remains =
-                !failed && (new_way && !configured.contains(base) || kept.contains(&resource));
-            let forget = history && (what.everything || failed) && !remains;
-            if forget && !what.everything && self.needs_its_history(&node, &resource) {
-                status::remove_entries(&mut self.cib.xml, &node, &resource, |it| it.has_failed());
-            } else if forget {
-                self.migrations.doubt_guests(
-                    &self.cib,
-                    &self.plans,
-                    &node,
-                    std::slice::from_ref(&resource),
-                );
-                cleaned.append(&mut traces::forget_counterparts(&mut self.cib, &node, &resource));
-                if new_way {
-                    erase_entries(&mut self.cib.xml, &node, &resource, self.cib.level)
-                } else {
-                    status::forget_resource(&mut self.cib.xml, &node, &resource)
-                }
-            }
-            if forget || counted {
-                cleaned.push(What::Cleaned { resource, node });
-            }
-        }
+        let mut places = known(&self.cib);
+        places.retain(|(node, resource)| {
+            what.node.as_ref().is_none_or(|wanted| wanted == node)
+                && wanted.as_ref().is_none_or(|wanted| wanted.contains(base_name(resource)))
+        });
+        Ok(places)
+    }
+
+    pub(in crate::cluster) fn end_cleanup(
+        &mut self,
+        what: &Cleanup,
+        mut cleaned: Vec<What>,
+        news: &mut Vec<What>,
+    ) {
         if !cleaned.is_empty() {
             status::bump(&mut self.cib.xml, "num_updates");
             news.append(&mut cleaned);
             let of = what.resource.as_deref().unwrap_or("resources");
             self.interrupt(&format!("{of} cleaned up"), news);
         }
-        Ok(())
     }
 
     /// Whether an instance has recovered, and no probe may find its role again. It would have to be restarted.
@@ -110,6 +113,21 @@ impl Cluster {
             && self.cib.is_promotable(resource)
             && self.nodes.may_skip_probes(&self.cib)
     }
+}
+
+/// Deletes the fail counts and marks of a resource on a node. Returns whether there were any.
+pub(in crate::cluster) fn clear_failures(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    what: &Cleanup,
+) -> bool {
+    let operation = what.operation.as_ref().map(|it| (it.task.as_str(), it.interval_ms));
+    // Counts use the name in the history, or the one that all instances share.
+    failures::clear(cib, node, resource, operation)
+        | failures::clear(cib, node, base_name(resource), operation)
+        | duplicates::clear(cib, node, resource)
+        | marks::clear(cib, node, resource)
 }
 
 /// Names of the primitives in a configured resource, without instance numbers; `None` if there is
@@ -147,7 +165,7 @@ fn known(cib: &Document) -> BTreeSet<(String, String)> {
 }
 
 /// Whether an operation of a resource on a node had an unexpected result.
-fn has_failure(
+pub(in crate::cluster) fn has_failure(
     cib: &Document,
     node: &str,
     resource: &str,

@@ -13,7 +13,6 @@ use crate::cluster::command::{Command, Epoch};
 use crate::cluster::event::What;
 use crate::cluster::fencing::access::{devices_in_use, outdate_unfencings};
 use crate::cluster::fencing::topology::{Selector, selectors};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::refusal::Refusal;
@@ -29,73 +28,32 @@ const STAMPS: [&str; 5] =
     ["crm_feature_set", "cib-last-written", "update-origin", "update-client", "update-user"];
 
 impl Cluster {
-    pub(in crate::cluster) fn replace_config(
+    /// Lets [`replace`] or [`patch()`] change the configuration, and brings nodes and status in line with it.
+    pub(super) fn reconfigure(
         &mut self,
-        expected: Option<Epoch>,
-        bytes: &[u8],
+        change: impl FnOnce(&mut Cib) -> Result<(), Refusal>,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        expected.map(|expected| expect_epoch(&self.cib, expected)).transpose()?;
-        let given = parse(bytes)?;
-        let Some(configuration) = given.child(given.root(), "configuration") else {
-            let message =
-                format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
-            return Err(Refusal::NotACib(message));
-        };
         let (has_watchdogs, before) = (self.cib.has_noted_watchdogs(), self.state_for_undo());
-        let (devices, selectors) = (
-            devices_in_use(&self.cib, &self.plans, &self.nodes),
-            selectors(&self.cib, &self.nodes),
-        );
-        let root = self.cib.root();
-        if let Some(old) = self.cib.child(root, "configuration") {
-            self.cib.xml.remove(old);
-        }
-        let new = self.cib.xml.copy_from(&given, configuration, root);
-        if let Some(status) = self.cib.child(root, "status") {
-            self.cib.xml.move_before(new, status);
-        }
-        for (name, value) in given.attrs(given.root()).filter(|(name, _)| !KEPT.contains(name)) {
-            self.cib.xml.set_attr(root, name, value);
-        }
-        let admin = status::number(&given, "admin_epoch").max(status::epoch(&self.cib).admin);
-        self.cib.xml.set_attr(root, "admin_epoch", &admin.to_string());
+        let devices = devices_in_use(&self.cib, &self.plans, &self.nodes);
+        let selectors = selectors(&self.cib, &self.nodes);
+        change(&mut self.cib)?;
         self.undo_if_unsafe(before)?;
-        self.adopt_configuration(has_watchdogs, selectors, news);
+        self.adopt_configuration(has_watchdogs, selectors);
+        self.announce_configuration(news);
         outdate_unfencings(&mut self.cib, &self.plans, &self.nodes, devices);
         Ok(())
     }
 
-    pub(in crate::cluster) fn patch_config(
-        &mut self,
-        expected: Epoch,
-        bytes: &[u8],
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        expect_epoch(&self.cib, expected)?;
-        let diff = parse(bytes)?;
-        if !self.cib.is_configured || !stays_in_configuration(&diff) {
-            return Err(Refusal::NotACib(
-                "a patch can only change parts of a configuration".into(),
-            ));
-        }
-        let (has_watchdogs, before) = (self.cib.has_noted_watchdogs(), self.state_for_undo());
-        let (devices, selectors) = (
-            devices_in_use(&self.cib, &self.plans, &self.nodes),
-            selectors(&self.cib, &self.nodes),
-        );
-        patch::apply(&mut self.cib.xml, &diff)
-            .map_err(|error| Refusal::NotACib(error.to_string()))?;
-        self.undo_if_unsafe(before)?;
-        self.adopt_configuration(has_watchdogs, selectors, news);
-        outdate_unfencings(&mut self.cib, &self.plans, &self.nodes, devices);
-        Ok(())
+    pub(in crate::cluster) fn announce_configuration(&mut self, news: &mut Vec<What>) {
+        self.cib.configuration_changed(news);
+        self.interrupt("the configuration changed", news);
     }
 
     /// What [`Self::undo_if_unsafe`] compares with, if that has anything to check.
     fn state_for_undo(&self) -> Option<(Document, LeftRunning)> {
         let has_remote = self.nodes.remote.values().any(|how| *how != Reached::Container);
-        let left = self.cib.has_lives().then(|| self.left_running())?;
+        let left = self.left_running();
         (has_remote || !left.is_empty()).then(|| (self.cib.xml.clone(), left))
     }
 
@@ -118,42 +76,46 @@ impl Cluster {
         let unknown = || Refusal::UnknownResource(id.to_owned());
         let resource = edit::resource(&self.cib, id).ok_or_else(unknown)?;
         if meta::disable(&mut self.cib.xml, resource) {
-            self.cib.configuration_changed(news);
-            self.interrupt("the configuration changed", news);
+            self.announce_configuration(news);
         }
+        Ok(())
+    }
+
+    pub(super) fn preset(&mut self) -> Result<(), Refusal> {
+        self.preset_stickiness()?;
+        edit::defaults::preset_failures(&mut self.cib.xml);
         Ok(())
     }
 
     /// The least stickiness keeps a returning machine from causing a second outage, and yields to every preference.
-    pub(in crate::cluster) fn preset(&mut self) -> Result<(), Refusal> {
+    pub(in crate::cluster) fn preset_stickiness(&mut self) -> Result<(), Refusal> {
         if self.cib.is_configured {
             return Err(Refusal::Superseded);
         }
         edit::defaults::set(&mut self.cib.xml, "resource-stickiness", "1");
-        if self.cib.has(Feature::PresetsThreshold) {
-            edit::defaults::preset_failures(&mut self.cib.xml);
-        }
         Ok(())
     }
 
-    /// Brings nodes and status in line with a new configuration. `has_watchdogs` and `selectors` are about the previous one.
-    fn adopt_configuration(
-        &mut self,
-        has_watchdogs: bool,
-        mut selectors: Vec<Selector>,
-        news: &mut Vec<What>,
-    ) {
+    /// `has_watchdogs` and `selectors` are about the previous configuration.
+    fn adopt_configuration(&mut self, has_watchdogs: bool, mut selectors: Vec<Selector>) {
         selectors.retain(|it| it.has_lost_its_node(&self.cib));
         self.cib.is_configured = true;
         if has_watchdogs {
             self.keep_watchdogs();
         }
         self.nodes.find_remote_nodes(&mut self.cib);
-        if self.cib.has(Feature::SeparatesRemoteNodes) {
-            for node in self.nodes.remote.keys() {
-                status::member_is_remote(&mut self.cib.xml, node);
-            }
-        }
+        self.nodes.separate_remote_nodes(&mut self.cib);
+        self.keep_needed_nodes();
+        self.restore_selectors(&selectors);
+        status::forget_unlisted(&mut self.cib.xml);
+        // It may give nodes other ids than the previous configuration, or than those assigned to
+        // nodes that joined before there was one.
+        status::renumber_states(&mut self.cib.xml);
+        self.suspect_unasked();
+    }
+
+    /// Lists the nodes again that may run services, and gives each record the present id of its node.
+    pub(in crate::cluster) fn keep_needed_nodes(&mut self) {
         let stays = |node: &&String| {
             self.occupancy().has_to_stay(node)
                 && !self.nodes.is_remote(node)
@@ -168,18 +130,6 @@ impl Cluster {
                 record.id = id;
             }
         }
-        self.restore_selectors(&selectors);
-        if self.cib.has(Feature::ForgetsUnlistedNodes) {
-            status::forget_unlisted(&mut self.cib.xml);
-        }
-        // It may give nodes other ids than the previous configuration, or than those assigned to
-        // nodes that joined before there was one.
-        status::renumber_states(&mut self.cib.xml);
-        if self.cib.has(Feature::LearnsWhatRemains) {
-            self.suspect_unasked();
-        }
-        self.cib.configuration_changed(news);
-        self.interrupt("the configuration changed", news);
     }
 
     /// Gives these attributes back to the nodes that stay although a new configuration lacks them. Without its levels, one
@@ -246,6 +196,48 @@ impl Cluster {
         }
         Ok(())
     }
+}
+
+pub(in crate::cluster) fn replace(
+    cib: &mut Cib,
+    expected: Option<Epoch>,
+    bytes: &[u8],
+) -> Result<(), Refusal> {
+    expected.map(|expected| expect_epoch(cib, expected)).transpose()?;
+    let given = parse(bytes)?;
+    let Some(configuration) = given.child(given.root(), "configuration") else {
+        let message =
+            format!("a <{}> without <configuration> is not a CIB", given.name(given.root()));
+        return Err(Refusal::NotACib(message));
+    };
+    let (root, cib) = (cib.root(), &mut cib.xml);
+    if let Some(old) = cib.child(root, "configuration") {
+        cib.remove(old);
+    }
+    let new = cib.copy_from(&given, configuration, root);
+    if let Some(status) = cib.child(root, "status") {
+        cib.move_before(new, status);
+    }
+    for (name, value) in given.attrs(given.root()).filter(|(name, _)| !KEPT.contains(name)) {
+        cib.set_attr(root, name, value);
+    }
+    let admin = status::number(&given, "admin_epoch").max(status::epoch(cib).admin);
+    cib.set_attr(root, "admin_epoch", &admin.to_string());
+    Ok(())
+}
+
+pub(in crate::cluster) fn patch(
+    cib: &mut Cib,
+    expected: Epoch,
+    bytes: &[u8],
+) -> Result<(), Refusal> {
+    expect_epoch(cib, expected)?;
+    let diff = parse(bytes)?;
+    if !cib.is_configured || !stays_in_configuration(&diff) {
+        return Err(Refusal::NotACib("a patch can only change parts of a configuration".into()));
+    }
+    patch::apply(&mut cib.xml, &diff).map_err(|error| Refusal::NotACib(error.to_string()))?;
+    Ok(())
 }
 
 pub(super) fn expect_epoch(cib: &Cib, expected: Epoch) -> Result<(), Refusal> {

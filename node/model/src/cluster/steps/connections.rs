@@ -5,7 +5,6 @@ use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::cib::connections::Connection;
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
-use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes};
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode};
 
@@ -61,39 +60,13 @@ impl Cluster {
         self.show_as_running(&host, node, &connection);
     }
 
-    /// A recurring check of a connection failed; `order` began it.
-    pub(super) fn check_failed(
-        &mut self,
-        key: OrderKey,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        let mut lost = self.nodes.lost_connections(&self.cib);
-        let found = lost.find(|(_, monitor)| monitor.0 == key);
-        let node = found.map(|(node, _)| node.to_owned());
-        drop(lost);
-        self.connection_lost(&node.ok_or(Refusal::Superseded)?, news);
-        Ok(())
-    }
-
     /// The executor of a remote node is disconnected: its connection has failed, and the engine
     /// decides what follows.
     pub(in crate::cluster) fn connection_lost(&mut self, node: &str, news: &mut Vec<What>) {
         let Some(Connection { host, monitor }) = self.cib.connection(node) else { return };
-        let Some((key, interval_ms)) = monitor.or_else(|| self.assume_monitor(&host, node)) else {
-            return;
-        };
-        let mut outcome = Outcome::error("Lost connection to remote executor");
-        outcome.began_at = self.cib.time;
-        let failure = Report {
-            sequence: 0,
-            key,
-            repeated: true,
-            resource: node.to_owned(),
-            task: "monitor".into(),
-            interval_ms,
-            outcome,
-        };
-        self.observe(&host, &failure, news);
+        if let Some(monitor) = monitor.or_else(|| self.assume_monitor(&host, node)) {
+            self.observe(&host, &loss_of_connection(node, monitor, self.cib.time), news);
+        }
     }
 
     /// Records a monitor that can report the loss of a node, unless an operator wants that left alone. None may be
@@ -115,4 +88,15 @@ impl Cluster {
         self.record_remaining(host, node, &monitor, key, &result);
         Some((key, ASSUMED_MS))
     }
+}
+
+/// What the monitor of a connection would report after the loss of its node.
+pub(in crate::cluster) fn loss_of_connection(
+    node: &str,
+    (key, interval_ms): (OrderKey, u64),
+    at: i64,
+) -> Report {
+    let outcome = Outcome { began_at: at, ..Outcome::error("Lost connection to remote executor") };
+    let (resource, task) = (node.to_owned(), "monitor".to_owned());
+    Report { sequence: 0, key, repeated: true, resource, task, interval_ms, outcome }
 }

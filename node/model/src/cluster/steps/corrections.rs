@@ -30,11 +30,11 @@ use crate::orders::Remains;
 
 /// A plan that is being made.
 pub(in crate::cluster) struct NextPlan<'a> {
-    pub(super) number: u64,
-    pub(super) now: Timestamp,
+    pub(in crate::cluster) number: u64,
+    pub(in crate::cluster) now: Timestamp,
     /// The actions that come before the engine's graph.
-    pub(super) carried: Vec<Carried>,
-    pub(super) news: &'a mut Vec<What>,
+    pub(in crate::cluster) carried: Vec<Carried>,
+    pub(in crate::cluster) news: &'a mut Vec<What>,
 }
 
 impl NextPlan<'_> {
@@ -90,7 +90,7 @@ const CORRECTIONS: [(Feature, Correction); 16] = [
 ];
 
 impl Cluster {
-    pub(super) fn correct_state(&mut self, plan: &mut NextPlan<'_>) {
+    pub(in crate::cluster) fn correct_state(&mut self, plan: &mut NextPlan<'_>) {
         for (feature, correct) in CORRECTIONS {
             if self.cib.has(feature) {
                 correct(self, plan);
@@ -111,7 +111,7 @@ impl Cluster {
             self.cib.policy.plan(input, plan.number, plan.now, self.cib.level),
         );
         if !self.cib.has_claims() {
-            // Earlier levels have planned on the replicated CIB, which has changed the order of its histories.
+            // Level 6 has planned on the replicated CIB, which has changed the order of its histories.
             for (node, name, service) in &suspects {
                 self.show_as_running(node, name, service);
                 status::suspect(&mut self.cib.xml, node, name, &service.agent);
@@ -140,9 +140,7 @@ impl Cluster {
         for (node, name, service) in suspects {
             self.assume_running(cib.to_mut(), node, name, service);
         }
-        if self.cib.has_lives() {
-            hide_removed_in_maintenance(&mut cib, self.cib.level, now);
-        }
+        hide_removed_in_maintenance(&mut cib, self.cib.level, now);
         shut_out::hide(&mut cib, &self.shut_out(unfencings));
         match cib {
             Cow::Owned(copy) => Some(copy),
@@ -152,8 +150,7 @@ impl Cluster {
 
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
     pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
-        let unanswered =
-            if self.cib.has_lives() { forgive_unanswered(&mut self.cib) } else { Vec::new() };
+        let unanswered = forgive_unanswered(&mut self.cib);
         let emptied = lift_restrictions(&mut self.cib);
         if !self.cib.has(Feature::CuresWithCare) {
             self.avoid_marked_nodes(&emptied, now);

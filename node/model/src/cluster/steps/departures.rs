@@ -63,7 +63,7 @@ impl Cluster {
         if self.note_sender(node, report, news) {
             self.interrupt(&format!("{node} is off, and sends no more services"), news);
         }
-        self.show_as_fenced(node, "off", news);
+        self.show_as_fenced(node, news);
         let Phase::Parked(services) = phase else {
             return Ok(());
         };
@@ -72,38 +72,20 @@ impl Cluster {
     }
 
     /// Records that a node was fenced, and deletes its history.
-    pub(in crate::cluster) fn show_as_fenced(
-        &mut self,
-        node: &str,
-        operation: &str,
-        news: &mut Vec<What>,
-    ) {
-        let goes = !operation.eq_ignore_ascii_case("on");
-        if goes
-            && self.migrations.before_forgetting(
-                &mut self.cib,
-                &self.plans,
-                &self.nodes,
-                node,
-                news,
-            )
-        {
+    fn show_as_fenced(&mut self, node: &str, news: &mut Vec<What>) {
+        if self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news) {
             // The present plan took for granted what now has to be probed.
             self.interrupt(&format!("the services of the fenced {node} may have migrated"), news);
         }
-        if goes && self.plans.transition.as_ref().is_some_and(|plan| plan.carries_on(node)) {
+        if self.plans.transition.as_ref().is_some_and(|plan| plan.carries_on(node)) {
             self.interrupt(&format!("{node} was fenced during an action of an earlier plan"), news);
         }
-        self.cib.policy.record_fencing(&mut self.cib.xml, node, operation);
-        if goes && self.cib.has_lives() {
-            status::end_membership(&mut self.cib.xml, node);
-        }
-        if goes {
-            attributes::take_back(&mut self.cib.xml, node, false);
-            self.migrations.forget_arrivals(&self.cib, &self.nodes, node);
-            self.nodes.remote_is_down(&mut self.cib, node);
-            self.leave_out_if_off(node, news);
-        }
+        self.cib.policy.record_fencing(&mut self.cib.xml, node, "off");
+        status::end_membership(&mut self.cib.xml, node);
+        attributes::take_back(&mut self.cib.xml, node, false);
+        self.migrations.forget_arrivals(&self.cib, &self.nodes, node);
+        self.nodes.remote_is_down(&mut self.cib, node);
+        self.leave_out_if_off(node, news);
     }
 
     /// Shows a node as gone in order. Its promises have ended, and the services that it has left behind are active.

@@ -18,7 +18,6 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{self, is_probe};
@@ -101,26 +100,29 @@ impl Cluster {
     }
 }
 
-/// The nodes and resources whose histories end with a failure that these actions have cleared, and can be probed.
-pub(super) fn unhandled_failures<'a>(
+/// The nodes and resources whose histories end with a failure that one of these actions has cleared, and can be probed.
+pub(in crate::cluster) fn unhandled_failures<'a>(
     cib: &Cib,
     plans: &Plans,
     nodes: &Nodes,
-    clearings: &'a [GraphAction],
+    actions: &'a [GraphAction],
 ) -> Vec<(&'a str, &'a str)> {
-    let is_enabled = cib.has(Feature::ProbesAfterExpiry);
-    let Some(plan) = plans.transition.as_ref().filter(|_| is_enabled) else {
-        return Vec::new();
-    };
+    let Some(plan) = &plans.transition else { return Vec::new() };
+    let clearings = actions.iter().filter(|it| it.to_task() == Task::ClearFailCount);
     let is_unhandled = |place: &Place<'_>| {
         status::last_change_failed(cib, place.node, place.resource)
             && !place.is_stopped_by(&plan.graph)
     };
-    let unhandled = Vec::from_iter(clearings.iter().filter_map(Place::of).filter(is_unhandled));
+    let unhandled = Vec::from_iter(clearings.filter_map(Place::of).filter(is_unhandled));
     if unhandled.is_empty() {
         return Vec::new();
     }
     safe_to_forget(cib, nodes, unhandled, plan).iter().map(|it| (it.node, it.resource)).collect()
+}
+
+/// The reason for the plan that probes such a resource.
+pub(in crate::cluster) fn expiry_reason(node: &str, resource: &str) -> String {
+    format!("a failure of {resource} on {node} expired before its recovery")
 }
 
 /// The places whose state would be found again. A service that has no history and gets no probe counts as stopped.

@@ -5,11 +5,10 @@ use lockstep_engine::graph::GraphAction;
 use super::departures::NotFenced;
 use crate::cluster::Cluster;
 use crate::cluster::event::What;
-use crate::cluster::fencing::access::{UNFENCED, is_let_in};
+use crate::cluster::fencing::access::{UNFENCED, let_in};
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::fencing::requests::{UNFORESEEN, show_request_to_engine};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Target;
 use crate::cluster::plans::action::{
     expected_code, is_on, is_switching_off, is_unfencing, meta, parameter,
@@ -17,6 +16,19 @@ use crate::cluster::plans::action::{
 use crate::cluster::status::attributes::{self, TERMINATE};
 use crate::cluster::status::fencing_request;
 use crate::orders::{OrderKey, Outcome};
+
+/// A plan's fencing with its result.
+pub(in crate::cluster) struct EndedFencing<'a> {
+    pub(in crate::cluster) action: &'a GraphAction,
+    pub(in crate::cluster) outcome: &'a Outcome,
+    pub(in crate::cluster) succeeded: bool,
+    /// Whether its target has begun another tenure since the plan.
+    pub(in crate::cluster) is_late: bool,
+}
+
+pub(in crate::cluster) fn operation_of(fencing: &GraphAction) -> &str {
+    parameter(fencing, "stonith_action").unwrap_or("reboot")
+}
 
 impl Cluster {
     /// Applies the result of a fencing that the node `by` has carried out. Returns whether it has succeeded.
@@ -28,15 +40,13 @@ impl Cluster {
         outcome: &mut Outcome,
         news: &mut Vec<What>,
     ) -> bool {
-        let mut succeeded = self.cib.meaning(outcome.code).0 == expected_code(action);
+        let mut succeeded = outcome.code.effective().0 == expected_code(action);
         let Some(target) = action.node.as_ref().map(|node| node.name.as_str()) else {
             return succeeded;
         };
-        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
         // If the node has restarted since, it may be lost again. This result does not say whether it can be fenced then.
         let is_late =
-            self.occupancy().life(target).is_some_and(|life| order.transition <= life.joined_after)
-                && (succeeded || self.cib.has(Feature::ForgetsEarlierLives));
+            self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after);
         if succeeded
             && !is_late
             && let Err(NotFenced::Parked(services)) =
@@ -50,15 +60,27 @@ impl Cluster {
             succeeded = false;
         }
         if is_switching_off(action) && is_late && succeeded {
-            self.fulfil_request_late(target, operation, order, &outcome.reason);
+            self.fulfil_request_late(target, operation_of(action), order, &outcome.reason);
         }
         if is_switching_off(action) && (is_late || !succeeded) {
             self.doubt_unfencing(target, news);
         }
+        self.record_fencing(by, target, EndedFencing { action, outcome, succeeded, is_late });
+        succeeded
+    }
+
+    /// Adds a fencing by the node `by` to the history, and counts its failure.
+    pub(in crate::cluster) fn record_fencing(
+        &mut self,
+        by: &str,
+        target: &str,
+        ended: EndedFencing<'_>,
+    ) {
+        let EndedFencing { action, outcome, succeeded, is_late } = ended;
         self.fencing.history.add(FencingRecord {
             at: self.cib.time,
             target: target.to_owned(),
-            action: operation.to_owned(),
+            action: operation_of(action).to_owned(),
             // After a timeout, the target stands in for the node that did it.
             by: (by != target).then(|| by.to_owned()),
             succeeded,
@@ -77,7 +99,6 @@ impl Cluster {
                 );
             }
         }
-        succeeded
     }
 
     /// Ends a request from before a fencing whose target is back already. The only voter is always back before its
@@ -101,37 +122,42 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), NotFenced> {
         self.fencing.failures.remove(target);
-        let operation = parameter(action, "stonith_action").unwrap_or("reboot");
-        if operation.eq_ignore_ascii_case("on") && is_let_in(&mut self.cib, target, order) {
+        if operation_of(action).eq_ignore_ascii_case("on") {
+            let_in(&mut self.cib, target, order);
             return Ok(());
         }
-        if self.cib.has_lives() {
-            let had_failure =
-                matches!(self.fencing.planned_fencing(target), Some(FencingCause::Failed { .. }));
-            self.fence(target, Target::OfPlan(order.transition), Some(report), news)?;
-            if had_failure {
-                // Its failed services may have kept the engine from planning their starts elsewhere.
-                self.plans.wanted.get_or_insert_with(|| format!("{target} was fenced"));
-            }
-        } else {
-            self.node_fenced(target, operation, news);
+        let had_failure =
+            matches!(self.fencing.planned_fencing(target), Some(FencingCause::Failed { .. }));
+        self.fence(target, Target::OfPlan(order.transition), Some(report), news)?;
+        if had_failure {
+            // Its failed services may have kept the engine from planning their starts elsewhere.
+            self.plans.wanted.get_or_insert_with(|| format!("{target} was fenced"));
         }
+        self.count_planned_fencing(target, action, report, news);
+        Ok(())
+    }
+
+    /// Counts a successful fencing towards a hold, and ends the request for it.
+    pub(in crate::cluster) fn count_planned_fencing(
+        &mut self,
+        target: &str,
+        action: &GraphAction,
+        report: &str,
+        news: &mut Vec<What>,
+    ) {
         if is_switching_off(action) {
             self.fencing.count_fencing(&self.cib, target, news);
+            let operation = operation_of(action);
             self.fencing.fulfil_request(&mut self.cib, self.index, target, operation, report);
         }
         if meta(action, UNFORESEEN).is_some() {
             self.interrupt(&format!("{target} was fenced on request"), news);
         }
-        Ok(())
     }
 
     /// Has a node unfenced again after a fencing that does not count. Its device may still have taken the node's storage,
     /// even after an unfencing whose result is yet to come.
     pub(super) fn doubt_unfencing(&mut self, node: &str, news: &mut Vec<What>) {
-        if !self.cib.has_lives() {
-            return;
-        }
         let mut was_under_way = false;
         for plan in self.plans.transition.iter_mut().chain(&mut self.plans.previous) {
             let open = plan.open_actions().filter(|(_, it)| is_unfencing(it) && is_on(it, node));

@@ -138,8 +138,8 @@ impl Cluster {
         self.fencing.failures.remove(node);
     }
 
-    /// Applies the loss or the departure of a node, from level 6 on.
-    fn lose(
+    /// Applies the loss or the departure of a node.
+    pub(super) fn lose(
         &mut self,
         node: &str,
         process: u64,
@@ -215,20 +215,6 @@ impl Cluster {
                 &format!("node {node} {}", if clean { "left" } else { "was lost" }),
                 news,
             );
-        }
-    }
-
-    pub(in crate::cluster) fn apply_loss(
-        &mut self,
-        node: &str,
-        process: u64,
-        clean: bool,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        if self.cib.has_lives() {
-            self.lose(node, process, clean, news)
-        } else {
-            self.node_lost(node, process, clean, news)
         }
     }
 }

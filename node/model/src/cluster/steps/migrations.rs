@@ -7,9 +7,8 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::event::What;
 use crate::cluster::fencing::devices::may_outlive;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::traces::{self, sent_from};
-use crate::cluster::plans::action::{self, resource};
+use crate::cluster::plans::action::{self, instance, resource};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::{Cluster, status};
 use crate::orders::ResultCode;
@@ -67,7 +66,7 @@ impl Cluster {
 
     /// Asks for another plan if the completed one has probed the target of an unfinished migration. The engine recovers
     /// the resource only once it knows that result, and "not running" interrupts no plan.
-    pub(super) fn resume_migrations(&mut self) {
+    pub(in crate::cluster) fn resume_migrations(&mut self) {
         let Some(transition) = &self.plans.transition else {
             return;
         };
@@ -76,7 +75,7 @@ impl Cluster {
             .filter(|action| action::is_probe(action))
             .filter_map(|probe| Some((&*probe.primitive.as_ref()?.id, &*probe.node.as_ref()?.name)))
             .collect();
-        if probed.is_empty() || !self.cib.has(Feature::DoubtsOpenMigrations) {
+        if probed.is_empty() {
             return;
         }
         let cib = &self.cib;
@@ -92,14 +91,10 @@ impl Cluster {
 
     /// Takes in the result of an action on a node: it may begin an arrival, or settle one.
     pub(super) fn track_arrival(&mut self, node: &str, action: &GraphAction, code: ResultCode) {
-        let is_settled = match action.to_task() {
-            Task::MigrateTo => return self.migrations.expect_arrival(&self.cib, action),
-            Task::MigrateFrom | Task::Stop => code == ResultCode::OK,
-            Task::Monitor => code == ResultCode::NOT_RUNNING,
-            _ => false,
-        };
-        if let Some(primitive) = action.primitive.as_ref().filter(|_| is_settled) {
-            self.settle_arrival(node, &primitive.id);
+        if action.to_task() == Task::MigrateTo {
+            self.migrations.expect_arrival(action);
+        } else if let Some(service) = instance(action).filter(|_| settles_arrival(action, code)) {
+            self.settle_arrival(node, service);
         }
     }
 
@@ -115,5 +110,14 @@ impl Cluster {
                 .wanted
                 .get_or_insert_with(|| format!("{name} may have reached a fenced node"));
         }
+    }
+}
+
+/// Whether a result says if a resource that was sent to its node runs there.
+pub(in crate::cluster) fn settles_arrival(action: &GraphAction, code: ResultCode) -> bool {
+    match action.to_task() {
+        Task::MigrateFrom | Task::Stop => code == ResultCode::OK,
+        Task::Monitor => code == ResultCode::NOT_RUNNING,
+        _ => false,
     }
 }

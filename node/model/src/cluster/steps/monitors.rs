@@ -10,40 +10,39 @@ use lockstep_engine::config::Role;
 use crate::cluster::Cluster;
 use crate::cluster::event::{self, What};
 use crate::cluster::failures::Failure;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::traces;
 use crate::cluster::nodes::unanswered::note_unanswered;
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::refusal::Refusal;
-use crate::cluster::status::{self, failures, recurring};
+use crate::cluster::status::recurring::{self, Recorded};
+use crate::cluster::status::{self, failures};
 use crate::orders::{AgentName, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode};
 
 impl Cluster {
-    /// Applies a report about a resource that another agent left running. Returns whether the
-    /// report is of that kind.
-    fn learns_what_remains(&mut self, node: &str, report: &Report, news: &mut Vec<What>) -> bool {
-        // At a lower level, it is ignored like any unknown operation.
-        let told = Remains::of(report).filter(|_| self.cib.has(Feature::LearnsWhatRemains));
-        let Some(remains) = told else {
-            return false;
-        };
-        if self.fencing.was_just_admitted(node) {
-            // The report may be from before the repair, and the next plan probes the node anyway.
-            return true;
-        }
-        let resource = &report.resource;
+    /// Whether a report about a resource that another agent left running would replace better knowledge.
+    fn knows_better(&self, node: &str, resource: &str) -> bool {
         // An inquiry only asks where the resource is.
         let is_in_doubt = self.migrations.inquiries.contains_key(resource)
             && status::failed_at(&self.cib, node, resource).is_some();
-        if self.cib.has_lives()
-            && (status::last_change_failed(&self.cib, node, resource) || is_in_doubt)
-        {
-            // The failure says more, and may call for a fencing.
-            return true;
-        }
+        // The report may be from before the repair, and the next plan probes the node anyway.
+        self.fencing.was_just_admitted(node)
+            // A failure says more, and may call for a fencing.
+            || status::last_change_failed(&self.cib, node, resource)
+            || is_in_doubt
+    }
+
+    /// Applies a report about a resource that another agent left running.
+    pub(in crate::cluster) fn learn_what_remains(
+        &mut self,
+        node: &str,
+        report: &Report,
+        remains: &Remains,
+        news: &mut Vec<What>,
+    ) {
+        let resource = &report.resource;
         // The answer to a probe came from this agent, not from the configured one.
         status::forget_resource(&mut self.cib.xml, node, resource);
-        self.record_what_remains(node, report, &remains);
+        self.record_what_remains(node, report, remains);
         let mut outcome = report.outcome.clone();
         outcome.output.clear();
         let reason = format!("{resource} runs on {node} by {}", remains.agent);
@@ -53,7 +52,6 @@ impl Cluster {
             outcome,
         });
         self.interrupt(&reason, news);
-        true
     }
 
     fn record_what_remains(&mut self, node: &str, report: &Report, remains: &Remains) {
@@ -112,26 +110,52 @@ impl Cluster {
         report: &Report,
         news: &mut Vec<What>,
     ) {
-        if self.learns_what_remains(node, report, news) {
+        let Report { resource, outcome, .. } = report;
+        if let Some(remains) = Remains::of(report) {
+            if !self.knows_better(node, resource) {
+                self.learn_what_remains(node, report, &remains, news);
+            }
             return;
         }
-        let Report { resource, task, interval_ms, outcome, .. } = report;
-        let meaning = self.cib.meaning(outcome.code);
-        let recorded = recurring::record(&mut self.cib.xml, node, report, meaning);
-        if recorded == recurring::Recorded::Unknown {
-            return;
-        }
-        let key = format!("{resource}_{task}_{interval_ms}");
-        let reason = format!("{key} on {node}: {}", event::describe(outcome));
-        if recorded == recurring::Recorded::Failure {
-            let (interval_ms, at) = (*interval_ms, outcome.began_at);
-            let failure = Failure { node, resource, task, interval_ms, at };
-            failures::count(&mut self.cib.xml, failure, None);
+        let recorded = self.record_observation(node, report, outcome.code.effective());
+        if recorded == Recorded::Failure {
             note_unanswered(&mut self.cib, node, resource, outcome);
             self.migrations.doubt_if_gone(&self.cib, &self.plans, node, resource, outcome);
         }
-        news.push(What::Observed { node: node.to_owned(), key, outcome: outcome.clone() });
-        self.interrupt(&reason, news);
+        self.announce_observation(node, report, recorded, news);
+    }
+
+    /// Writes the result of a recurring operation to the status, and counts its failure.
+    pub(in crate::cluster) fn record_observation(
+        &mut self,
+        node: &str,
+        report: &Report,
+        meaning: ResultCode,
+    ) -> Recorded {
+        let Report { resource, task, interval_ms, outcome, .. } = report;
+        let recorded = recurring::record(&mut self.cib.xml, node, report, meaning);
+        if recorded == Recorded::Failure {
+            let (interval_ms, at) = (*interval_ms, outcome.began_at);
+            let failure = Failure { node, resource, task, interval_ms, at };
+            failures::count(&mut self.cib.xml, failure, None);
+        }
+        recorded
+    }
+
+    pub(in crate::cluster) fn announce_observation(
+        &mut self,
+        node: &str,
+        report: &Report,
+        recorded: Recorded,
+        news: &mut Vec<What>,
+    ) {
+        let Report { resource, task, interval_ms, outcome, .. } = report;
+        if recorded != Recorded::Unknown {
+            let key = format!("{resource}_{task}_{interval_ms}");
+            let reason = format!("{key} on {node}: {}", event::describe(outcome));
+            news.push(What::Observed { node: node.to_owned(), key, outcome: outcome.clone() });
+            self.interrupt(&reason, news);
+        }
     }
 
     /// Treats a resource as failed, as if a monitor had failed.

@@ -20,30 +20,37 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let node = fencing.target.clone();
-        let Some(record) = self.nodes.records.get(&node) else {
-            return Err(Refusal::UnknownNode(node));
-        };
-        if record.incarnation != incarnation {
-            // It has returned.
-            return Err(Refusal::Superseded);
-        }
-        if record.online {
-            self.apply_loss(&node, incarnation, false, news)?;
+        if self.nodes.record_of_process(&node, incarnation)?.online {
+            self.lose(&node, incarnation, false, news)?;
         }
         self.fencing.note_take_over(&self.cib, &node);
+        self.announce_switch_off(&fencing, news);
+        let report = Some(&*fencing.detail).filter(|_| !fencing.is_confirmed_for_take_over());
+        let is_proved = self.fence(&node, Target::Process(incarnation), report, news).is_ok();
+        self.record_switch_off(fencing, is_proved, news);
+        Ok(())
+    }
+
+    pub(in crate::cluster) fn announce_switch_off(
+        &mut self,
+        fencing: &FencingRecord,
+        news: &mut Vec<What>,
+    ) {
         news.push(What::SwitchedOff {
-            node: node.clone(),
+            node: fencing.target.clone(),
             action: fencing.action.clone(),
             by: fencing.by.clone().unwrap_or_default(),
         });
-        self.fencing.failures.remove(&node);
-        let is_proved = if self.cib.has_lives() {
-            let report = Some(&*fencing.detail).filter(|_| !fencing.is_confirmed_for_take_over());
-            self.fence(&node, Target::Process(incarnation), report, news).is_ok()
-        } else {
-            self.show_as_fenced(&node, &fencing.action, news);
-            true
-        };
+        self.fencing.failures.remove(&fencing.target);
+    }
+
+    pub(in crate::cluster) fn record_switch_off(
+        &mut self,
+        fencing: FencingRecord,
+        is_proved: bool,
+        news: &mut Vec<What>,
+    ) {
+        let node = fencing.target.clone();
         if is_proved {
             self.fencing.count_fencing(&self.cib, &node, news);
             self.fencing.fulfil_request(
@@ -58,7 +65,6 @@ impl Cluster {
         status::bump(&mut self.cib.xml, "num_updates");
         self.nodes.sight(&self.cib, &node, Sighting::Other);
         self.interrupt(&format!("{node} was switched off"), news);
-        Ok(())
     }
 
     pub(in crate::cluster) fn change_ticket(
@@ -101,23 +107,27 @@ impl Cluster {
             self.nodes.confirm_removed(node, news);
             return Ok(());
         }
-        let online = self.nodes.records.get(&node).map(|record| record.online);
-        match online {
-            Some(true) => return Err(Refusal::IsOnline(node)),
-            None if status::find_state(&self.cib, &node).is_none()
-                && status::node_id(&self.cib, &node).is_none() =>
-            {
-                return Err(Refusal::UnknownNode(node));
-            }
-            _ => {}
-        }
+        self.expect_absence(&node)?;
         let last = self.nodes.records.get(&node).map_or(0, |record| record.incarnation);
-        if self.cib.has_lives() {
-            let target = Target::Process(process.unwrap_or(last));
-            self.fence(&node, target, None, news).map_err(|_| Refusal::IsOnline(node.clone()))?;
-        } else {
-            self.show_as_fenced(&node, "off", news);
+        let target = Target::Process(process.unwrap_or(last));
+        self.fence(&node, target, None, news).map_err(|_| Refusal::IsOnline(node.clone()))?;
+        self.record_confirmation(node, news);
+        Ok(())
+    }
+
+    /// Refuses the confirmation of a node that is online, or unknown.
+    pub(in crate::cluster) fn expect_absence(&self, node: &str) -> Result<(), Refusal> {
+        let is_known = self.nodes.records.contains_key(node)
+            || status::find_state(&self.cib, node).is_some()
+            || status::node_id(&self.cib, node).is_some();
+        if self.nodes.is_online(node) {
+            return Err(Refusal::IsOnline(node.to_owned()));
         }
+        if is_known { Ok(()) } else { Err(Refusal::UnknownNode(node.to_owned())) }
+    }
+
+    /// Records an operator's confirmation like a fencing, and lets the plan go on that waits for one.
+    pub(in crate::cluster) fn record_confirmation(&mut self, node: String, news: &mut Vec<What>) {
         self.fencing.failures.remove(&node);
         self.fencing.history.add(FencingRecord {
             at: self.cib.time,
@@ -142,7 +152,6 @@ impl Cluster {
                 self.interrupt(&format!("{node} is confirmed to be down"), news);
             }
         }
-        Ok(())
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::parse::SharedText;
 use lockstep_engine::time::Timestamp;
 
 use super::corrections::NextPlan;
@@ -15,7 +16,6 @@ use crate::cluster::Cluster;
 use crate::cluster::claims::Backlog;
 use crate::cluster::command::Running;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::duplicates;
 use crate::cluster::migrations::inquiries::stops_after_migrations;
 use crate::cluster::migrations::traces::drop_half_migrations;
@@ -23,7 +23,7 @@ use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::deletions::deletions_without_stop;
 use crate::cluster::plans::dependence::Input;
-use crate::cluster::plans::history::{Record, SavedPlan};
+use crate::cluster::plans::history::{Endings, Record, SavedPlan};
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::refusal::Refusal;
@@ -40,7 +40,6 @@ impl Cluster {
     ) -> Result<Vec<Carried>, Refusal> {
         // A later leader may have given other orders.
         let is_current = self.leadership.is_some_and(|leadership| leadership.term == term)
-            && self.cib.has(Feature::Overtakes)
             && under_way.iter().all(|running| self.plans.can_carry(running.key));
         if !is_current {
             return Err(Refusal::Superseded);
@@ -76,64 +75,72 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         // The numbers of lost plans are not used again.
-        let skips = self.cib.has_lives() && (self.plans.planned + 1..=MAX_SKIP).contains(&number);
-        if number != self.plans.planned + 1 && !skips {
+        let next = self.plans.planned + 1;
+        if !(next..=MAX_SKIP.max(next)).contains(&number) {
             return Err(Refusal::Superseded);
         }
-        self.plans.planned = number;
+        let reason = self.plans.begin_next(number);
         self.nodes.log_age.settle();
         self.claims.withdraw_unsent_claims(
             &self.nodes,
             &carried.iter().filter_map(|it| Some(it.running?.key)).collect(),
         );
-        let reason = self.plans.wanted.take().unwrap_or_else(|| "periodic recheck".into());
         let now = Timestamp { seconds: self.cib.time, offset: utc_offset };
         let mut next = NextPlan { number, now, carried, news };
         self.correct_state(&mut next);
         let (input, planned) = self.run_engine(&mut next);
-        let saved = SavedPlan {
-            transition: number,
-            index: self.index,
-            now: now.seconds,
-            utc_offset,
-            reason,
-            digest: planned.as_ref().ok().map(|planned| planned.digest),
-            cib: Arc::default(),
-        };
-        let reason = saved.told_reason().to_owned();
-        self.plans.retire(&self.cib, Record::new(saved, input));
+        let record = self.saved_plan(now, reason, input, &planned);
+        let announcement = announcement(&record, &planned);
+        self.plans.retire(&self.cib, record, Endings::is_routine);
         self.claims.backlog = Backlog::default();
         match planned {
-            Ok(planned) => self.begin_plan(planned, reason, next),
-            Err(error) => next.news.push(What::NotPlanned { transition: number, error }),
+            Ok(planned) => self.begin_plan(planned, announcement, next),
+            Err(_) => next.news.push(announcement),
         }
         Ok(())
     }
 
+    /// What the history keeps of the plan that is being made.
+    pub(in crate::cluster) fn saved_plan(
+        &self,
+        now: Timestamp,
+        reason: String,
+        input: SharedText,
+        planned: &Result<Planned, String>,
+    ) -> Record {
+        let saved = SavedPlan {
+            transition: self.plans.planned,
+            index: self.index,
+            now: now.seconds,
+            utc_offset: now.offset,
+            reason,
+            digest: planned.as_ref().ok().map(|planned| planned.digest),
+            cib: Arc::default(),
+        };
+        Record::new(saved, input)
+    }
+
     /// Puts the engine's graph into force, behind the actions that have to come first.
-    fn begin_plan(&mut self, planned: Planned, reason: String, mut next: NextPlan<'_>) {
-        let (level, digest) = (self.cib.level, planned.digest);
-        if Feature::MarksDuplicates.is_in(level) {
-            duplicates::mark(&mut self.cib.xml, &planned.graph, &self.migrations.inquiries);
-        }
-        let kinds = planned.graph.synapses.iter().map(|synapse| synapse.action.kind);
-        let actions = kinds.filter(|kind| *kind != GraphActionKind::Pseudo).count();
+    fn begin_plan(&mut self, planned: Planned, announcement: What, mut next: NextPlan<'_>) {
+        duplicates::mark(&mut self.cib.xml, &planned.graph, &self.migrations.inquiries);
         if self.migrations.doubt_absences(&self.cib, &self.plans, &self.nodes, &planned.graph) {
             next.put_first(self.inquire(next.now, &next.carried));
         }
-        let input = Input { cib: &self.cib, now: next.now, level, policy: &*self.cib.policy };
+        let input = Input {
+            cib: &self.cib,
+            now: next.now,
+            level: self.cib.level,
+            policy: &*self.cib.policy,
+        };
         next.put_first(self.preparations(&planned, &next.carried, input));
         let NextPlan { number, now, carried, news } = next;
         let mut transition =
-            Transition::of_plan(number, self.index, now, planned, Some(input), carried)
-                .at_level(level);
-        if self.cib.has_lives() {
-            drop_half_migrations(&self.cib, &mut transition);
-            for deletion in deletions_without_stop(&self.cib, &transition) {
-                transition.confirm(deletion, true);
-            }
+            Transition::of_plan(number, self.index, now, planned, Some(input), carried);
+        drop_half_migrations(&self.cib, &mut transition);
+        for deletion in deletions_without_stop(&self.cib, &transition) {
+            transition.confirm(deletion, true);
         }
-        news.push(What::Planned { transition: number, digest, actions, reason });
+        news.push(announcement);
         self.plans.transition = Some(transition);
         self.fencing.note_planned_fencings(&self.cib, &self.plans, &self.nodes);
         self.advance(news);
@@ -150,19 +157,17 @@ impl Cluster {
         let planned = graph.synapses.iter().map(|synapse| &synapse.action);
         let stops = stops_after_migrations(&self.cib, planned.clone(), carried);
         let mut first = in_turn(stops, plan, carried, input);
-        if self.cib.has_lives() {
-            let earlier = carried.iter().map(Carried::action);
-            let mut known = BTreeSet::from_iter(earlier.clone().map(key_and_node));
-            let early = [
-                ways_out_of_cycles(&self.cib, &self.nodes, graph),
-                probes_for_promotions(&self.cib, &self.nodes, graph),
-            ]
-            .concat();
-            first.extend(early.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
-            first.extend(
-                self.occupancy().fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))),
-            );
-        }
+        let earlier = carried.iter().map(Carried::action);
+        let mut known = BTreeSet::from_iter(earlier.clone().map(key_and_node));
+        let early = [
+            ways_out_of_cycles(&self.cib, &self.nodes, graph),
+            probes_for_promotions(&self.cib, &self.nodes, graph),
+        ]
+        .concat();
+        first.extend(early.into_iter().filter(|it| known.insert(key_and_node(it))).cloned());
+        first.extend(
+            self.occupancy().fencings_of_receivers(&Vec::from_iter(planned.chain(earlier))),
+        );
         first
     }
 
@@ -173,6 +178,20 @@ impl Cluster {
         if self.cib.stale_bytes() > length.clamp(*STALE_BYTES.start(), *STALE_BYTES.end()) {
             self.cib.xml.compact();
         }
+    }
+}
+
+/// The event for a plan that was made, or has failed.
+pub(in crate::cluster) fn announcement(record: &Record, planned: &Result<Planned, String>) -> What {
+    let transition = record.head.transition;
+    match planned {
+        Ok(Planned { graph, digest }) => {
+            let actions =
+                graph.synapses.iter().filter(|it| it.action.kind != GraphActionKind::Pseudo);
+            let reason = record.head.told_reason().to_owned();
+            What::Planned { transition, digest: *digest, actions: actions.count(), reason }
+        }
+        Err(error) => What::NotPlanned { transition, error: error.clone() },
     }
 }
 

@@ -13,7 +13,6 @@ use lockstep_engine::parse::Document;
 
 use crate::cluster::Cluster;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::traces;
 use crate::cluster::plans::action::{agent, is_on};
 use crate::cluster::status::{self, base_name, erase_entries, may_run};
@@ -24,11 +23,13 @@ const REMOVED: (ResultCode, &str) =
 
 impl Cluster {
     /// Forgets a resource on a node, and where it was migrated from there, so that the next plan probes it.
-    pub(super) fn forget_for_probe(&mut self, node: &str, resource: &str, news: &mut Vec<What>) {
+    pub(in crate::cluster) fn forget_for_probe(
+        &mut self,
+        node: &str,
+        resource: &str,
+        news: &mut Vec<What>,
+    ) {
         news.append(&mut traces::forget_counterparts(&mut self.cib, node, resource));
-        if !self.cib.has(Feature::LearnsWhatRemains) {
-            return status::forget_resource(&mut self.cib.xml, node, resource);
-        }
         erase_entries(&mut self.cib.xml, node, resource, self.cib.level);
         // Resources that are no longer configured are not probed.
         self.suspect_unasked();
@@ -48,18 +49,15 @@ impl Cluster {
 
     /// Before a node counts as lost: marks the resources that are being started there.
     pub(in crate::cluster) fn suspect_open_starts(&mut self, node: &str) {
-        if !self.cib.has(Feature::SuspectsOpenStarts) {
-            return;
-        }
         let starts = self.plans.open_starts().filter(|start| is_on(start, node));
         for start in starts.cloned().collect::<Vec<_>>() {
             suspect_service_of(&mut self.cib.xml, node, &start);
         }
     }
 
-    /// Marks removed resources that were not probed as running. From level 6 on, that also happens before each plan, whatever
-    /// has left the mark.
-    pub(super) fn suspect_unasked(&mut self) {
+    /// Marks removed resources that were not probed as running. That also happens before each plan, whatever has
+    /// left the mark.
+    pub(in crate::cluster) fn suspect_unasked(&mut self) {
         let mut marked = self.cib.marked_resources(|node, _| self.nodes.records.contains_key(node));
         if !marked.is_empty() {
             let configured = self.nodes.configured_or_implied(&self.cib);

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
 
-use super::expiry::unhandled_failures;
+use super::expiry::{expiry_reason, unhandled_failures};
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
+use crate::cluster::levels::replay;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::{
     carry_out_here, guest_that_goes_down, is_own, is_switching_off, resource,
@@ -59,14 +59,13 @@ impl Cluster {
 
     /// The same, however many follow-ups there have been.
     pub(in crate::cluster) fn follow_up_once_more(&mut self) {
-        let may_follow = self.cib.has(Feature::FollowsUp) && self.plans.wanted.is_none();
-        let completed = self.plans.transition.as_ref().filter(|_| may_follow);
+        let completed = self.plans.transition.as_ref().filter(|_| self.plans.wanted.is_none());
         let Some(done) = completed.filter(|it| self.may_leave_work(&it.graph)) else { return };
         let Ok(next) = self.cib.plan(self.plans.planned + 1, done.now) else {
             return;
         };
         let has_work = changes_placement(&next.graph)
-            || self.cib.has_lives() && leaves_primary_unwatched(&done.graph, &next.graph)
+            || leaves_primary_unwatched(&done.graph, &next.graph)
             || leaves_reload(&done.graph, &next.graph);
         if has_work && self.cib.comes_to_rest(done.now) {
             self.plans.wanted = Some(REASON.to_owned());
@@ -75,23 +74,9 @@ impl Cluster {
 
     /// Handles an event that the present plan did not expect.
     pub(in crate::cluster) fn interrupt(&mut self, reason: &str, news: &mut Vec<What>) {
-        self.plans.wanted.get_or_insert_with(|| reason.to_owned());
-        let Some(transition) = &mut self.plans.transition else {
-            return;
-        };
-        if transition.aborted.is_none() {
-            if transition.is_over() {
-                return;
-            }
-            transition.abort(reason);
-            let transition = transition.number;
-            news.push(What::Aborted { transition, reason: reason.to_owned() });
+        if self.plans.abandon(reason, self.nodes.absent(), news) {
+            self.advance(news);
         }
-        // Waiting for a lost node to complete its actions would be pointless.
-        for (node, _) in self.nodes.records.iter().filter(|(_, record)| !record.online) {
-            transition.lose(node);
-        }
-        self.advance(news);
     }
 
     /// Gives up the rest of an abandoned plan on a node that was lost or has restarted.
@@ -105,7 +90,10 @@ impl Cluster {
 
     /// Completes actions that only concern this state, and detects the end of the plan.
     pub(in crate::cluster) fn advance(&mut self, news: &mut Vec<What>) {
-        let removed = self.nodes.removed_remote_nodes(&self.cib);
+        if self.cib.is_replayed() {
+            return replay::progress::advance(self, news);
+        }
+        let removed = self.nodes.removed_remote_nodes();
         let lost =
             self.nodes.remote_names().filter(|node| self.occupancy().is_lost_with_services(node));
         let lost = BTreeSet::from_iter(lost.cloned());
@@ -145,7 +133,7 @@ impl Cluster {
         }
         self.probe_unhandled(&clearings, news);
         if let Some(action) = erased {
-            self.plans.plan_after(&self.cib, &action);
+            self.plans.plan_after(&action);
         }
         if is_complete {
             self.follow_up();
@@ -161,8 +149,7 @@ impl Cluster {
     fn probe_unhandled(&mut self, clearings: &[GraphAction], news: &mut Vec<What>) {
         for (node, resource) in unhandled_failures(&self.cib, &self.plans, &self.nodes, clearings) {
             self.forget_for_probe(node, resource, news);
-            let reason = format!("a failure of {resource} on {node} expired before its recovery");
-            self.interrupt(&reason, news);
+            self.interrupt(&expiry_reason(node, resource), news);
         }
     }
 }

@@ -14,15 +14,13 @@ use super::roles::note_failed_stop;
 use crate::cluster::Cluster;
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
-use crate::cluster::failures::Failure;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::survivors::doubt_stops_elsewhere;
 use crate::cluster::migrations::traces;
 use crate::cluster::nodes::locks::record_lock;
 use crate::cluster::plans::action::{expected_code, instance, interval_ms, meta, resource};
 use crate::cluster::plans::kind::{Effect, Kind, Then, then};
 use crate::cluster::plans::policy::ActionResult;
-use crate::cluster::status::{self, failures, recurring};
+use crate::cluster::status::{self, recurring};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 
 /// The result of a planned action on a node.
@@ -43,7 +41,6 @@ enum Recording<'a> {
     Interruption,
     /// Only a probe can tell how far the action got.
     Doubt,
-    Shutdown,
     /// The history of this resource ends.
     Deletion(&'a str),
     /// A recurring operation of this resource ends.
@@ -63,7 +60,7 @@ impl Cluster {
         outcome: &mut Outcome,
         news: &mut Vec<What>,
     ) -> bool {
-        let success = self.cib.meaning(outcome.code).0 == expected_code(action);
+        let success = outcome.code.effective().0 == expected_code(action);
         self.migrations.note_answer(&self.nodes, node, action, order, outcome);
         if (action.kind, action.to_task()) == (GraphActionKind::Cluster, Task::Fence) {
             return self.fencing_ended(node, action, order, outcome, news);
@@ -75,7 +72,6 @@ impl Cluster {
                 record_interruption(&mut self.cib, node, action, order, outcome)
             }
             Recording::Doubt => self.doubt_result(node, action, news),
-            Recording::Shutdown => status::node_is_expected_down(&mut self.cib.xml, node),
             Recording::Deletion(resource) => {
                 status::forget_resource(&mut self.cib.xml, node, resource)
             }
@@ -87,29 +83,16 @@ impl Cluster {
 
     fn recording_of<'a>(&self, ended: Ended<'a>) -> Recording<'a> {
         let Ended { node, action, order, success, .. } = ended;
-        let level = self.cib.level;
         match (action.kind, action.to_task(), instance(action)) {
             // The node came up since, and all that was known about it was forgotten: it is probed.
-            (GraphActionKind::Resource, ..)
-                if (success || Feature::ForgetsEarlierLives.is_in(level))
-                    && self.nodes.is_earlier_life(node, order) =>
-            {
+            (GraphActionKind::Resource, ..) if self.nodes.is_earlier_life(node, order) => {
                 Recording::Nothing
             }
             (GraphActionKind::Resource, _, Some(resource)) => self.recording_for(resource, ended),
-            // From level 6 on, only its sign-off says that a node has left. One that came up again before the result
-            // arrived has to be fenced if it is lost now.
-            (GraphActionKind::Cluster, Task::Shutdown, _)
-                if success
-                    && !self.cib.has_lives()
-                    && !(Feature::IgnoresLateShutdowns.is_in(level)
-                        && self.nodes.is_earlier_life(node, order)) =>
-            {
-                Recording::Shutdown
-            }
             (_, Task::Delete | Task::LrmDelete, Some(resource)) if success => {
                 Recording::Deletion(resource)
             }
+            // Only its sign-off says that a node has left, and not the result of its shutdown.
             _ => Recording::Nothing,
         }
     }
@@ -117,7 +100,7 @@ impl Cluster {
     /// The same for an action of a resource, in the present tenure of its node.
     fn recording_for<'a>(&self, resource: &'a str, ended: Ended<'_>) -> Recording<'a> {
         let Ended { node, action, order, outcome, success } = ended;
-        let is_interrupted = outcome.is_interrupted() && self.cib.has_lives();
+        let is_interrupted = outcome.is_interrupted();
         match action.to_task() {
             _ if self.nodes.is_void(node, action, order, outcome)
                 || self.migrations.only_answers(&self.cib, node, action) =>
@@ -138,7 +121,7 @@ impl Cluster {
                 Recording::Nothing
             }
             // It was cleaned up meanwhile, and is probed.
-            _ if needs_history(&self.cib, action, success)
+            _ if needs_history(action, success)
                 && !status::is_role_known(&self.cib, node, resource) =>
             {
                 Recording::Nothing
@@ -170,8 +153,8 @@ impl Cluster {
         }
         self.track_arrival(node, action, outcome.code);
         let recorded = as_recorded(&self.cib, node, resource, action, outcome);
-        let digests = (task == Task::Demote && self.cib.has_lives())
-            .then(|| status::Digests::of(&self.cib, node, resource));
+        let digests =
+            (task == Task::Demote).then(|| status::Digests::of(&self.cib, node, resource));
         self.cib.record(&recorded, &result);
         if let Some(digests) = digests {
             digests.keep(&mut self.cib.xml, node, resource);
@@ -183,15 +166,8 @@ impl Cluster {
         if has_stopped {
             self.after_stop(node, resource, order, news);
         }
-        if !success && !is_ignored {
-            let task = if self.cib.judges_by_kind() { &recorded.task } else { &action.task };
-            let (interval_ms, at) = (interval_ms(action), outcome.began_at);
-            let attributes = self.plans.transition.as_ref().map(|plan| &plan.graph.attributes);
-            failures::count(
-                &mut self.cib.xml,
-                Failure { node, resource, task, interval_ms, at },
-                attributes,
-            );
+        if !success {
+            self.plans.count_failure(&mut self.cib, (node, resource), &recorded, outcome);
         }
         self.migrations.follow_whereabouts(
             &mut self.cib,
@@ -232,7 +208,7 @@ impl Cluster {
         let failure = history.and_then(|history| status::final_failure(&self.cib, history));
         let hides_failure = failure.is_some_and(|it| it.operation_key() == Some(key));
         recurring::forget(&mut self.cib.xml, node, resource, key);
-        if hides_failure && self.cib.has_lives() && !self.nodes.is_remote(resource) {
+        if hides_failure && !self.nodes.is_remote(resource) {
             self.forget_for_probe(node, resource, news);
             self.interrupt(&format!("the failed {key} on {node} was cancelled"), news);
         }
@@ -250,38 +226,32 @@ impl Cluster {
 /// A failure after which the plan goes on is written as a success, because the engine would recover from it.
 fn entry_for(cib: &Cib, ended: Ended<'_>, resource: &str) -> ActionResult {
     let Ended { node, action, order, outcome, success } = ended;
-    let wanted = expected_code(action);
-    let is_forgiven = !success && then(cib, action, outcome, false) == Then::GoOn;
-    let done = Outcome::new(ResultCode(wanted), Status::Done, "");
-    let shown = if is_forgiven { &done } else { outcome };
-    ActionResult {
-        rc: shown.code.0,
-        op_status: i32::from(shown.status as u8),
-        expected_rc: wanted,
-        exit_reason: shown.reason.clone(),
-        transition_key: cib.transition_key(order, wanted),
-        last_rc_change: outcome.began_at,
-        exec_ms: outcome.exec_ms,
-        queue_ms: outcome.queue_ms,
-        restart_for: restart_for(cib, node, resource, action, outcome),
-        node: node.to_owned(),
+    let restart_for = restart_for(cib, node, resource, action, outcome);
+    let result = ActionResult { restart_for, ..cib.reported_result(node, action, order, outcome) };
+    if success || then(action, outcome, false) != Then::GoOn {
+        return result;
     }
+    let op_status = i32::from(Status::Done as u8);
+    ActionResult { rc: result.expected_rc, op_status, exit_reason: String::new(), ..result }
 }
 
 /// Whether a result says too little without the earlier ones. As the only entry, it would take the place of a probe.
-fn needs_history(cib: &Cib, action: &GraphAction, success: bool) -> bool {
-    let watches = || interval_ms(action) > 0 && expected_code(action) != ResultCode::NOT_RUNNING.0;
-    let feature = match action.to_task() {
+fn needs_history(action: &GraphAction, success: bool) -> bool {
+    match action.to_task() {
         // These do not say in which role the service runs.
-        Task::Reload | Task::ReloadAgent if success => Feature::ReloadsKeepRoles,
-        Task::Notify => Feature::ProbesAfterCleanup,
+        Task::Reload | Task::ReloadAgent => success,
+        Task::Notify => true,
         // Its entry would be lost with its cancellation.
-        Task::Monitor if success && watches() => Feature::ProbesAfterCleanup,
+        Task::Monitor => success && is_watching(action),
         // It does not say with which parameters the service runs.
-        Task::Demote if success => Feature::HasLives,
-        _ => return false,
-    };
-    cib.has(feature)
+        Task::Demote => success,
+        _ => false,
+    }
+}
+
+/// Whether a monitor is repeated, and expects its service to run.
+pub(in crate::cluster) fn is_watching(monitor: &GraphAction) -> bool {
+    interval_ms(monitor) > 0 && expected_code(monitor) != ResultCode::NOT_RUNNING.0
 }
 
 /// The parameters that a service cannot reload. A start that names none keeps those of the entry that it replaces.
@@ -293,7 +263,7 @@ fn restart_for(
     action: &GraphAction,
     outcome: &Outcome,
 ) -> Option<Vec<String>> {
-    let inherits = cib.has_lives() && Kind::of(action) == Kind::Start;
+    let inherits = Kind::of(action) == Kind::Start;
     let earlier = || inherits.then(|| status::restart_parameters(cib, node, resource))?;
     outcome.restart_for.clone().or_else(earlier)
 }
@@ -309,15 +279,11 @@ fn would_free_place(cib: &Cib, node: &str, resource: &str, action: &GraphAction)
         let mut entries = history.into_iter().flat_map(|of| status::entries(cib, of));
         entries.any(|entry| entry.task() == "demote" && entry.has_failed())
     };
-    cib.judges_by_kind()
-        && kind.row().effect == Effect::Ends
+    kind.row().effect == Effect::Ends
         && (on_fail == "ignore" || kind == Kind::Stop && !fences && may_be_promoted())
 }
 
-/// The action under which a result is recorded. Pacemaker records a reload as a start, which
-/// replaces the entry of a promotion. Until the next monitor, the instance then counts as
-/// unpromoted, and another one may be promoted beside it. A reload does not change the role, so
-/// the reload of a promoted instance is recorded as a promotion.
+/// The action under which a result is recorded.
 ///
 /// Pacemaker records a reload without an agent as a probe, so that the running service counts as stopped. Here it
 /// is a failed start, like a reload with a wrong exit code.
@@ -328,19 +294,26 @@ fn as_recorded<'a>(
     action: &'a GraphAction,
     outcome: &Outcome,
 ) -> Cow<'a, GraphAction> {
-    let reloads = Kind::of(action) == Kind::Reload;
-    if reloads
-        && cib.has(Feature::ReloadsKeepRoles)
-        && cib.role_on(node, resource) == Role::Promoted
-    {
-        let task = Task::Promote.name().to_owned();
-        return Cow::Owned(GraphAction { task, ..action.clone() });
+    if let Some(promotion) = as_promotion(cib, node, resource, action) {
+        return Cow::Owned(promotion);
     }
     let is_start =
         matches!(outcome.status, Status::Done | Status::NotInstalled | Status::NotSupported);
-    if reloads && is_start && outcome.code.effective() != ResultCode::OK && cib.judges_by_kind() {
+    if Kind::of(action) == Kind::Reload && is_start && outcome.code.effective() != ResultCode::OK {
         let task = Task::Start.name().to_owned();
         return Cow::Owned(GraphAction { task, ..action.clone() });
     }
     Cow::Borrowed(action)
+}
+
+/// The reload of a primary as a promotion. Pacemaker records it as a start, which replaces the entry of the promotion.
+/// Until the next monitor, the instance then counts as unpromoted, and another one may be promoted beside it.
+pub(in crate::cluster) fn as_promotion(
+    cib: &Cib,
+    node: &str,
+    resource: &str,
+    action: &GraphAction,
+) -> Option<GraphAction> {
+    (Kind::of(action) == Kind::Reload && cib.role_on(node, resource) == Role::Promoted)
+        .then(|| GraphAction { task: Task::Promote.name().to_owned(), ..action.clone() })
 }

@@ -61,9 +61,7 @@ impl Cluster {
                     let probe = Remains { task: "monitor".to_owned(), ..it };
                     self.record_failed_probe(node, service, &probe, UNPROBED);
                 }
-                (Remedy::FenceAgain, _) => {
-                    self.migrations.expect_arrival_on(&self.cib, node, &action)
-                }
+                (Remedy::FenceAgain, _) => self.migrations.expect_arrival_on(node, &action),
                 _ => {}
             }
         }

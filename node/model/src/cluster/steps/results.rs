@@ -6,13 +6,43 @@ use lockstep_engine::graph::GraphAction;
 use crate::cluster::event::{self, What};
 use crate::cluster::fencing::self_fencing::reset_report;
 use crate::cluster::fencing::shared_disks::discount_late_pill;
-use crate::cluster::levels::feature::Feature;
+use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{expected_code, instance, is_switching_off};
 use crate::cluster::plans::kind::{Then, then};
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
 use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode, Status};
+
+/// An action of a saved plan, for which there is a result.
+pub(in crate::cluster) struct Ordered {
+    pub(in crate::cluster) synapse: u32,
+    pub(in crate::cluster) action: GraphAction,
+    pub(in crate::cluster) order: OrderKey,
+}
+
+impl Ordered {
+    pub(in crate::cluster) fn find(plan: &Option<Transition>, order: OrderKey) -> Option<Self> {
+        let plan = plan.as_ref()?;
+        let synapse = plan.find(order)?;
+        Some(Self { synapse, action: plan.action(synapse).clone(), order })
+    }
+
+    /// An action of the present plan that has had no result before.
+    pub(in crate::cluster) fn awaited(plans: &Plans, order: OrderKey) -> Result<Self, Refusal> {
+        let (synapse, action) = plans.awaited(order).ok_or(Refusal::Superseded)?;
+        Ok(Self { synapse, action, order })
+    }
+
+    pub(in crate::cluster) fn node(&self) -> &str {
+        self.action.node.as_ref().map_or("", |node| &node.name)
+    }
+
+    /// The remote node or guest, if this is an action of its connection.
+    pub(in crate::cluster) fn connected_node(&self) -> Result<&str, Refusal> {
+        instance(&self.action).filter(|_| self.action.node.is_some()).ok_or(Refusal::Superseded)
+    }
+}
 
 impl Cluster {
     pub(in crate::cluster) fn report(
@@ -21,6 +51,18 @@ impl Cluster {
         journal: u64,
         report: Report,
         news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        self.count_report(node, journal, &report)?;
+        self.apply_report(node, report, news);
+        Ok(())
+    }
+
+    /// Accepts a report if it is the next one of its node's journal.
+    pub(in crate::cluster) fn count_report(
+        &mut self,
+        node: &str,
+        journal: u64,
+        report: &Report,
     ) -> Result<(), Refusal> {
         if self.fencing.is_held(node) {
             // Its executor sends the report again when it joins.
@@ -33,7 +75,6 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         record.applied = report.sequence;
-        self.apply_report(node, report, news);
         Ok(())
     }
 
@@ -77,20 +118,16 @@ impl Cluster {
         if report.repeated {
             return self.observe_in_tenure(node, &report, news);
         }
-        let synapse_in = |transition: &Option<Transition>| {
-            let transition = transition.as_ref()?;
-            let synapse = transition.find(report.key)?;
-            Some((synapse, transition.action(synapse).clone()))
-        };
-        if self.plans.is_outdated_unfencing(&self.cib, &report) {
+        if self.plans.is_outdated_unfencing(&report) {
             // Another executor has done it, or a late fencing may have undone it.
-        } else if let Some((synapse, action)) = synapse_in(&self.plans.transition) {
-            self.result(node, synapse, &action, report.key, report.outcome, news);
-        } else if let Some((_, action)) = synapse_in(&self.plans.previous) {
+        } else if let Some(ordered) = Ordered::find(&self.plans.transition, report.key) {
+            self.result(node, &ordered, report.outcome, news);
+        } else if let Some(Ordered { action, .. }) = Ordered::find(&self.plans.previous, report.key)
+        {
             // The leader stopped waiting for it, but the result still describes the present state.
             self.record(node, &action, report.key, &mut report.outcome, news);
             self.interrupt(&format!("{} ended late", action.key), news);
-        } else if report.task == FENCE && self.cib.has(Feature::TakesOver) {
+        } else if report.task == FENCE {
             // For example the fencing for a take-over, which is reported separately. It did not
             // change the device. But it may have taken the storage of a node that takes part again.
             if let Some(target) = report.target() {
@@ -108,27 +145,23 @@ impl Cluster {
     pub(in crate::cluster) fn result(
         &mut self,
         node: &str,
-        synapse: u32,
-        action: &GraphAction,
-        order: OrderKey,
+        ordered: &Ordered,
         mut outcome: Outcome,
         news: &mut Vec<What>,
     ) {
-        let expected = self.record(node, action, order, &mut outcome, news);
-        let then = then(&self.cib, action, &outcome, expected);
+        let action = &ordered.action;
+        let expected = self.record(node, action, ordered.order, &mut outcome, news);
+        let then = then(action, &outcome, expected);
         let Some(transition) = &mut self.plans.transition else {
             return;
         };
-        transition.confirm(synapse, then != Then::Recover);
-        let (key, node) = (action.key.clone(), node.to_owned());
-        let reason = format!("{key} on {node}: {}", event::describe(&outcome));
-        news.push(What::Done { order, key, node, outcome, expected });
+        transition.confirm(ordered.synapse, then != Then::Recover);
+        let (done, reason) = announcement(node, ordered, outcome, expected);
+        news.push(done);
         if then != Then::Recover {
-            self.plans.plan_after(&self.cib, action);
+            self.plans.plan_after(action);
             self.advance(news);
-            if self.plans.would_start_unprobed(&self.cib, action)
-                || self.plans.would_stay_unpromoted(&self.cib, action)
-            {
+            if self.plans.would_start_unprobed(action) || self.plans.would_stay_unpromoted(action) {
                 self.interrupt(&reason, news);
             }
         } else if self.fencing.gives_up_fencing(&self.cib, &self.nodes, action) {
@@ -146,20 +179,17 @@ impl Cluster {
         reason: &str,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        let Some((synapse, action)) = self.plans.awaited(key) else {
-            return Err(Refusal::Superseded);
-        };
-        let node = action.node.as_ref().map_or(String::new(), |node| node.name.clone());
-        if let Some(service) = instance(&action) {
+        let ordered = Ordered::awaited(&self.plans, key)?;
+        if let Some(service) = instance(&ordered.action) {
             self.claims.ledger.doubt_order(service, key);
         }
         // Only a failure of the agent lets the plan go on. Here the agent may not have been called.
         let mut outcome = Outcome::error(reason);
-        if then(&self.cib, &action, &outcome, false) == Then::GoOn {
+        if then(&ordered.action, &outcome, false) == Then::GoOn {
             outcome = Outcome::unknown(reason);
         }
         outcome.began_at = self.cib.time;
-        self.result(&node, synapse, &action, key, outcome, news);
+        self.result(ordered.node(), &ordered, outcome, news);
         Ok(())
     }
 
@@ -169,15 +199,8 @@ impl Cluster {
         key: OrderKey,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        let awaited = self.plans.awaited(key);
-        let Some((synapse, action)) = awaited.filter(|(_, action)| is_switching_off(action)) else {
-            return Err(Refusal::Superseded);
-        };
-        let node = action.node.as_ref().map_or("", |node| &node.name);
-        let reason = reset_report(node);
-        let mut outcome = Outcome::new(ResultCode::OK, Status::Done, reason);
-        outcome.began_at = self.cib.time;
-        self.result(node, synapse, &action, key, outcome, news);
+        let ordered = Ordered::awaited(&self.plans, key)?;
+        self.result(ordered.node(), &ordered, self_reset(&ordered, self.cib.time)?, news);
         Ok(())
     }
 
@@ -188,39 +211,58 @@ impl Cluster {
         mut outcome: Outcome,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        let Some((synapse, action)) = self.plans.awaited(key) else {
-            return self.check_failed(key, news);
+        let Ok(ordered) = Ordered::awaited(&self.plans, key) else {
+            // A recurring check has failed.
+            self.connection_lost(&self.nodes.lost_with_monitor(&self.cib, key)?, news);
+            return Ok(());
         };
-        let (Some(host), Some(connection)) = (&action.node, &action.primitive) else {
-            return Err(Refusal::Superseded);
-        };
+        let (host, node, task) =
+            (ordered.node(), ordered.connected_node()?, ordered.action.to_task());
         outcome.began_at = self.cib.time;
-        let node = connection.id.clone();
-        let succeeded = self.cib.meaning(outcome.code).0 == expected_code(&action);
-        let is_new = match action.to_task() {
+        let succeeded = outcome.code.effective().0 == expected_code(&ordered.action);
+        let is_new = match task {
             Task::Start if succeeded => {
                 // A connection that has ended with its host goes on, but the node may have booted since this plan.
-                let life = self.nodes.lives.get(&node);
+                let life = self.nodes.lives.get(node);
                 let is_later_tenure = life.is_some_and(|life| key.transition <= life.joined_after);
-                self.nodes.end_earlier_connections(&mut self.cib, &node, &host.name);
-                self.cib.begin_connection(&node) || is_later_tenure
+                self.nodes.end_earlier_connections(&mut self.cib, node, host);
+                self.cib.begin_connection(node) || is_later_tenure
             }
-            Task::Stop if self.nodes.stays_connected(&self.cib, &self.plans, &node) => false,
-            Task::Stop if succeeded && !self.cib.has_moved(&node, &host.name) => {
-                self.end_connection(&node);
+            Task::Stop if self.nodes.stays_connected(&self.cib, &self.plans, node) => false,
+            Task::Stop if succeeded && !self.cib.has_moved(node, host) => {
+                self.end_connection(node);
                 false
             }
             _ => false,
         };
-        let host = host.name.clone();
-        self.result(&host, synapse, &action, key, outcome, news);
+        self.result(host, &ordered, outcome, news);
         if is_new {
             // Before anything is started there, the next plan probes the node.
             self.interrupt(&format!("the connection to {node} is a new one"), news);
-        } else if action.to_task() == Task::Stop {
-            self.forgive_starts(&node, news);
-            self.leave_out_if_off(&node, news);
+        } else if task == Task::Stop {
+            self.forgive_starts(node, news);
+            self.leave_out_if_off(node, news);
         }
         Ok(())
     }
+}
+
+/// The outcome of a fencing whose target has had the time to reset itself.
+pub(in crate::cluster) fn self_reset(ordered: &Ordered, at: i64) -> Result<Outcome, Refusal> {
+    let outcome = Outcome::new(ResultCode::OK, Status::Done, reset_report(ordered.node()));
+    is_switching_off(&ordered.action)
+        .then_some(Outcome { began_at: at, ..outcome })
+        .ok_or(Refusal::Superseded)
+}
+
+/// The event for a result, and the reason for a new plan if that result needs one.
+pub(in crate::cluster) fn announcement(
+    node: &str,
+    ordered: &Ordered,
+    outcome: Outcome,
+    expected: bool,
+) -> (What, String) {
+    let (key, node) = (ordered.action.key.clone(), node.to_owned());
+    let reason = format!("{key} on {node}: {}", event::describe(&outcome));
+    (What::Done { order: ordered.order, key, node, outcome, expected }, reason)
 }

@@ -12,8 +12,7 @@ use crate::cluster::status::{self, FailedStop, Presence};
 
 /// Before a failed stop is recorded: keeps on record what may be left of its instance.
 pub(super) fn note_failed_stop(cib: &mut Cib, node: &str, resource: &str, is_ignored: bool) {
-    let history = status::history_or_trace(cib, node, resource);
-    let Some(history) = history.filter(|_| cib.has_lives()) else { return };
+    let Some(history) = status::history_or_trace(cib, node, resource) else { return };
     let before = cib.presence_in(history);
     let may_be_promoted = !is_ignored
         && cib.is_promotable(resource)

@@ -28,7 +28,7 @@ impl Cluster {
 
     /// The unfencings that have failed, and whose nodes the next plan does without.
     pub(super) fn failed_unfencings(&self) -> Vec<GraphAction> {
-        let nodes = self.fencing.failures.keys().filter(|_| self.cib.has_lives());
+        let nodes = self.fencing.failures.keys();
         let unfencings =
             nodes.filter_map(|node| self.planned_unfencing(node).filter(|_| self.may_hide(node)));
         unfencings.cloned().collect()

@@ -5,7 +5,6 @@
 //! then happened now, so that failures expire and time limits end.
 
 use crate::cluster::command::Command;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::{Cluster, status};
 
 /// The cluster's time is wrong if it is this far ahead of a controller's, in seconds. Entries wait for a leader, and
@@ -18,20 +17,12 @@ impl Cluster {
         Some(self.cib.time.saturating_sub(now)).filter(|ahead_s| *ahead_s > AHEAD_S)
     }
 
-    /// Whether the next plan sets the time right.
-    pub(crate) fn corrects_time(&self) -> bool {
-        self.cib.has(Feature::CorrectsTime)
-    }
-
     /// Takes in the time of an entry.
     pub(in crate::cluster) fn keep_time(&mut self, at: i64, command: &Command) {
-        let corrects = self.corrects_time();
         match command {
             // Each plan leads to digests. With a wrong time, each of them would lead to another plan.
-            Command::Digest { .. } | Command::Understands { .. } if corrects => {}
-            plan if plan.is_plan() && corrects && self.time_ahead(at).is_some() => {
-                self.turn_back(at)
-            }
+            Command::Digest { .. } | Command::Understands { .. } => {}
+            plan if plan.is_plan() && self.time_ahead(at).is_some() => self.turn_back(at),
             _ => self.cib.time = self.cib.time.max(at),
         }
     }

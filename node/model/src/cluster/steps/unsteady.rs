@@ -52,9 +52,6 @@ fn mark_returned_nodes(cib: &mut Document) {
 
 /// Ends the restrictions of the last plan. Returns the nodes that it had emptied.
 pub(super) fn lift_restrictions(cib: &mut Cib) -> Vec<String> {
-    if !cib.has(Feature::AvoidsUnsteadyNodes) {
-        return Vec::new();
-    }
     let emptied = owned(with_attribute(cib, EMPTIED));
     for (name, earlier) in [(LAST_CHOICE, Restriction::LastChoice), (EMPTIED, Restriction::Standby)]
     {
@@ -69,9 +66,6 @@ pub(super) fn lift_restrictions(cib: &mut Cib) -> Vec<String> {
 impl Cluster {
     /// Decides for the next plan how each marked node is restricted.
     pub(super) fn avoid_marked_nodes(&mut self, emptied: &[String], now: Timestamp) {
-        if !self.cib.has(Feature::AvoidsUnsteadyNodes) {
-            return;
-        }
         // A bad disk does no harm to running services. Such nodes come first, so that no other one is emptied onto them.
         let idle = with_attribute(&self.cib, UNWRITABLE)
             .filter(|it| self.occupancy().is_idle(it) && self.may_empty(it));

@@ -46,11 +46,8 @@ impl Cluster {
     /// option. Until the next node announces its watchdog, the engine would leave everything as it is.
     pub(super) fn keep_watchdogs(&mut self) {
         // A cluster that has lost controllers cannot fence by watchdogs, and still has to start its services.
-        let has_shrunk =
-            self.cib.has_lives() && self.voters <= 2 && configured_wait_ms(&self.cib).is_some();
-        if self.cib.has(Feature::KeepsWatchdogs)
-            && (self.counts_on_watchdogs().is_some() || has_shrunk)
-        {
+        let has_shrunk = self.voters <= 2 && configured_wait_ms(&self.cib).is_some();
+        if self.counts_on_watchdogs().is_some() || has_shrunk {
             edit::option::set(&mut self.cib.xml, HAVE_WATCHDOG, "true");
         }
     }

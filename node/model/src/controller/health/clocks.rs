@@ -66,8 +66,6 @@ impl Controller {
                 .other_zones
                 .extend((clock.utc_offset != agreed.utc_offset).then(|| node.clone()));
         }
-        survey.time_ahead_s =
-            self.cluster.time_ahead(agreed.at).filter(|_| !self.cluster.corrects_time());
     }
 }
 

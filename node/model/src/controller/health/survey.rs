@@ -48,8 +48,6 @@ pub struct Survey {
     pub wrong_clocks: BTreeMap<String, i64>,
     /// The nodes whose time zones differ from the agreed one.
     pub other_zones: BTreeSet<String>,
-    /// The seconds by which the cluster's time is ahead, at a level that cannot correct it.
-    pub time_ahead_s: Option<i64>,
 }
 
 impl Survey {

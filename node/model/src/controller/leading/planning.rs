@@ -178,7 +178,7 @@ impl Controller {
             let expiry = self.leading.as_ref().map(|it| it.expiry).filter(|it| it.0 == t.number);
             by.into_iter().chain(expiry.and_then(|it| it.1)).filter(|by| *by > t.now.seconds).min()
         });
-        let is_ahead = self.cluster.corrects_time() && self.cluster.time_ahead(now.at).is_some();
+        let is_ahead = self.cluster.time_ahead(now.at).is_some();
         if is_ahead || foreseen.is_some_and(|by| now.at >= by) {
             return true;
         }

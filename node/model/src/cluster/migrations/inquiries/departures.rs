@@ -25,7 +25,7 @@ impl Migrations {
     ) -> bool {
         let mut leaving = departures(graph);
         leaving.retain(|node| nodes.is_online(node));
-        if leaving.is_empty() || !cib.inquires() {
+        if leaving.is_empty() {
             return false;
         }
         let known = plans.previous.as_ref().map(|plan| departures(&plan.graph)).unwrap_or_default();

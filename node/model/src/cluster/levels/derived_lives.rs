@@ -1,9 +1,9 @@
-//! Derives the life of a node below level 6. This module is frozen, like [`released`](crate::cluster::levels::released).
+//! Derives the life of a node below level 6. This module is frozen, like [`replay`](super::replay).
 
-use super::Occupancy;
 use crate::cluster::cib::Cib;
 use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{Life, Phase};
+use crate::cluster::occupancy::Occupancy;
 use crate::cluster::status;
 use crate::orders::tenure::Tenant;
 
@@ -29,7 +29,7 @@ impl Occupancy<'_> {
         Some(Life::new(tenant, phase, self.nodes.joined_after.get(node).copied().unwrap_or(0)))
     }
 
-    pub(super) fn is_online_or_expected(self, node: &str) -> bool {
+    pub(in crate::cluster) fn is_online_or_expected(self, node: &str) -> bool {
         self.nodes.is_online(node) || status::is_expected(self.cib, node)
     }
 }
