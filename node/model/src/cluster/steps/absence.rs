@@ -126,6 +126,33 @@ mod tests {
     }
 
     #[test]
+    fn no_start_waits_for_a_guest_that_is_lost_during_its_deletion() {
+        let cib = |resources: &str| {
+            format!(
+                r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+                <primitive id="power" class="stonith" type="fence_x"/>{resources}</resources><constraints/></configuration></cib>"#
+            )
+        };
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(
+            r#"<primitive id="vm" class="ocf" provider="p" type="Dummy"><meta_attributes id="m">
+            <nvpair id="g" name="remote-node" value="n4"/></meta_attributes></primitive>
+            <clone id="c"><primitive id="db" class="ocf" provider="p" type="Dummy"/></clone>"#,
+        ));
+        sim.add_worker();
+        assert!(gets_its_service(&mut sim));
+        sim.durations_ms.insert("stop", 5_000);
+        sim.configure_as(&cib(""));
+        sim.run(1_000);
+        sim.cut_power(&[3]);
+        sim.run(10_000);
+        sim.configure_as(&cib(r#"<primitive id="web" class="ocf" provider="p" type="Other"/>"#));
+        sim.run(20_000);
+        let running = sim.services.iter().map(|(_, name)| name).filter(|it| *it != "power");
+        assert_eq!(Vec::from_iter(running), ["web"], "{:?}", sim.reasons_to_wait());
+    }
+
+    #[test]
     fn a_worker_may_first_join_after_all_members_have_given_up() {
         let mut sim = configured();
         sim.run(60_000);

@@ -5,7 +5,7 @@ use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::cib::connections::Connection;
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
-use crate::cluster::status::{self, attributes};
+use crate::cluster::status::{self, attributes, base_name};
 use crate::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode};
 
 /// The interval of the monitor that is assumed for a connection without one, in milliseconds.
@@ -40,6 +40,22 @@ impl Cluster {
                 self.show_deleted_connection(&node);
             } else if self.occupancy().is_off(&node) || !self.nodes.is_removed(&node) {
                 self.allow_connection(&node);
+            }
+        }
+    }
+
+    /// Forgets the absent guests that were deleted together with all their services. No monitor would report their loss,
+    /// so all starts would wait for their probes. The plan still stops their machines.
+    pub(super) fn forget_deleted_guests(&mut self) {
+        let absent = self.nodes.absent().filter(|node| self.nodes.was_remote(&self.cib, node));
+        let connected =
+            absent.filter_map(|it| Some((it.to_owned(), self.cib.connection(it)?.host)));
+        for (guest, host) in Vec::from_iter(connected) {
+            let configured = self.nodes.configured_or_implied(&self.cib);
+            let open = self.cib.open_histories(&guest);
+            if open.iter().all(|(service, _)| !configured.contains(base_name(service))) {
+                status::forget_resource(&mut self.cib.xml, &host, &guest);
+                status::remote_is_fenced(&mut self.cib.xml, &guest, self.cib.time);
             }
         }
     }

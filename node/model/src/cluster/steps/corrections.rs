@@ -18,7 +18,8 @@ use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
 use crate::cluster::fencing::access::doubt_unfencing_after_open_fencings;
 use crate::cluster::levels::feature::Feature::{
-    self, FencesDespiteAttributes, HasLives, LooksBeforeRecovery, RemembersArrivals,
+    self, FencesDespiteAttributes, ForgetsFormerGuests, HasLives, LooksBeforeRecovery,
+    RemembersArrivals,
 };
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
@@ -47,7 +48,7 @@ type Correction = fn(&mut Cluster, &mut NextPlan<'_>);
 
 /// The corrections that stay in the replicated CIB, each with the feature that brings it. Their order is part of each
 /// level.
-const CORRECTIONS: [(Feature, Correction); 16] = [
+const CORRECTIONS: [(Feature, Correction); 17] = [
     // The result of a fencing may be lost with its executor, although the device has taken the node's storage.
     (HasLives, |cluster, _| doubt_unfencing_after_open_fencings(&mut cluster.cib, &cluster.plans)),
     // No plan probes a deleted resource on the target of its migration.
@@ -62,6 +63,8 @@ const CORRECTIONS: [(Feature, Correction); 16] = [
     (HasLives, |cluster, plan| cluster.pass_tickets_on(plan.news)),
     // No probe finds that a guest has left the host of its connection.
     (HasLives, |cluster, _| cluster.nodes.drop_stale_connections(&mut cluster.cib)),
+    // The engine takes a deleted guest for an ordinary remote node, and for online.
+    (ForgetsFormerGuests, |cluster, _| cluster.forget_deleted_guests()),
     // A connection can end without a stop, and its failure must not expire before the fencing.
     (HasLives, |cluster, plan| cluster.settle_connections(plan.news)),
     // A node that was fenced during a migration can send nothing more once it is back or removed.

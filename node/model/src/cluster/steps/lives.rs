@@ -200,6 +200,9 @@ impl Cluster {
             return self.give_up_on(node, news);
         }
         if self.nodes.was_remote(&self.cib, node) {
+            if self.cib.connection(node).is_some() {
+                self.interrupt(&format!("node {node} was lost"), news);
+            }
             return self.give_up_on(node, news);
         }
         if clean {
