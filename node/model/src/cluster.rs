@@ -1,6 +1,6 @@
 //! The replicated state machine.
 //!
-//! [`Cluster::apply`] takes one committed [`Command`] after another, and produces the same state on
+//! [`Cluster::apply`] takes one committed [`command::Command`] after another, and produces the same state on
 //! every controller, because the result depends only on the state and the entry. What only the
 //! leader knows (connections, orders under way) is in [`crate::controller`].
 //!
