@@ -3,6 +3,7 @@
 use super::{GUEST, POWER, REMOTE, cib};
 use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::command::{Cleanup, Command, Lifetime};
+use crate::cluster::life::Phase;
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{is_online, runs_on, upgraded};
 use crate::sample::Sample;
@@ -98,6 +99,19 @@ fn lose_ends_of_migrations(mut sample: Sample) {
             assert_eq!(runs_on(&sim, "db").len(), 1, "{case}");
         }
     }
+}
+
+#[test]
+fn a_target_that_leaves_before_its_lost_source_is_fenced_may_have_the_service() {
+    let (mut sim, ..) = migrating(&format!("{POWER}{GUEST}"), ["n2", "n3", "n1"]);
+    sim.disconnect(|_, node| node == "n2");
+    sim.pass_time(5_000);
+    sim.play_failing(|_, operation| operation.task == "fence");
+    let incarnation = sim.leading().cluster().nodes()["n3"].incarnation;
+    sim.commit(Command::NodeLost { node: "n3".into(), incarnation, clean: true });
+    assert!(sim.leading().cluster().may_run_services("n2"));
+    let life = sim.leading().cluster().life("n3").expect("it has joined").into_owned();
+    assert!(matches!(&life.phase, Phase::Parked(all) if all.contains_key("db")), "{life:?}");
 }
 
 const NOT_ON_N1: &str =
