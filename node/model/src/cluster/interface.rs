@@ -38,8 +38,8 @@ use crate::sbd::Announcement;
 impl Cluster {
     /// Says what may run on a node.
     pub(crate) fn occupancy(&self) -> Occupancy<'_> {
-        let Self { cib, plans, nodes, migrations, .. } = self;
-        Occupancy { cib, plans, nodes, migrations }
+        let Self { cib, plans, nodes, migrations, claims, .. } = self;
+        Occupancy { cib, plans, nodes, migrations, ledger: &claims.ledger }
     }
 
     /// Configuration and status.
@@ -300,6 +300,11 @@ impl Cluster {
     /// The fenced nodes on which a resource may have arrived since, each with that resource.
     pub fn receivers(&self) -> impl Iterator<Item = (&str, &str)> {
         self.occupancy().receivers()
+    }
+
+    /// The services that hold a claim on a node because a migration may bring them there, even if it is down or fenced.
+    pub fn arrivals_on<'c>(&'c self, node: &'c str) -> impl Iterator<Item = &'c str> {
+        self.occupancy().arrivals_on(node)
     }
 
     /// The time in milliseconds within which a node is off once it is no longer trusted. `None` if

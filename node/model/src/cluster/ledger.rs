@@ -152,6 +152,13 @@ impl Ledger {
         self.0.values().flat_map(BTreeMap::values).flat_map(Claim::senders).any(|it| it == node)
     }
 
+    /// The services that may [reach](Claim::is_arrival) a node without its executor.
+    pub(crate) fn arrivals_on<'l>(&'l self, node: &'l str) -> impl Iterator<Item = &'l str> {
+        let arriving =
+            self.0.iter().filter(move |(_, all)| all.get(node).is_some_and(Claim::is_arrival));
+        arriving.map(|(service, _)| service.as_str())
+    }
+
     /// The claims for which a request is refused. There are none if it can be granted.
     pub(crate) fn rivals(&self, request: &Request<'_>) -> Vec<Rival<'_>> {
         let Request { service, node, purpose, limit, .. } = *request;

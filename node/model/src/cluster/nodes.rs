@@ -73,9 +73,13 @@ pub(crate) struct Nodes {
 impl Nodes {
     /// Whether a node is fenced, and may boot by itself. A guest does not.
     pub(super) fn is_fenced_host(&self, cib: &Cib, node: &str) -> bool {
-        matches!(self.remote.get(node), None | Some(Reached::Remote))
-            && self.is_in_phase(node, &Phase::Fenced)
-            && cib.is_fencing_enabled()
+        self.is_in_phase(node, &Phase::Fenced) && self.may_be_on(cib, node)
+    }
+
+    /// Whether the machine of a node that is down or fenced counts as a possible target of migrations. That of a guest is
+    /// off, and without fencing a silent node counts as empty.
+    pub(super) fn may_be_on(&self, cib: &Cib, node: &str) -> bool {
+        matches!(self.remote.get(node), None | Some(Reached::Remote)) && cib.is_fencing_enabled()
     }
 
     /// Number of nodes that may take turns to fence a target; at least 1.

@@ -9,6 +9,7 @@ mod remote;
 mod services;
 
 use super::cib::Cib;
+use super::ledger::Ledger;
 use super::migrations::Migrations;
 use super::nodes::Nodes;
 use super::plans::Plans;
@@ -20,4 +21,5 @@ pub(crate) struct Occupancy<'c> {
     pub(super) plans: &'c Plans,
     pub(super) nodes: &'c Nodes,
     pub(super) migrations: &'c Migrations,
+    pub(super) ledger: &'c Ledger,
 }

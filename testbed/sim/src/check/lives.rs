@@ -98,19 +98,26 @@ impl World {
         }
         for (machine, end) in ended {
             if before.get(&machine) != Some(&end) {
-                self.check_end_of_tenure(machine, end.0, &end.1);
+                self.check_end_of_tenure(by, machine, end.0, &end.1);
             }
         }
     }
 
-    fn check_end_of_tenure(&mut self, machine: MachineId, process: u64, phase: &Phase) {
+    fn check_end_of_tenure(
+        &mut self,
+        by: MachineId,
+        machine: MachineId,
+        process: u64,
+        phase: &Phase,
+    ) {
         let has_devices = self.has_fence_devices();
+        let id = |name: &str| name.split(':').next().map(str::to_owned);
+        let cluster = self.machines[by].controller.iter().map(|own| own.core.cluster());
+        let arrivals = cluster.flat_map(|it| it.arrivals_on(&self.machines[machine].name));
+        let arrivals = BTreeSet::from_iter(arrivals.map(id));
         let state = &mut self.machines[machine];
-        let is_listed = |service: &str| {
-            let id = |name: &str| name.split(':').next().map(str::to_owned);
-            matches!(phase, Phase::Parked(services) if services.keys().any(|name| id(name) == id(service)))
-        };
-        let own = state.services.keys();
+        let is_listed = |service: &str| matches!(phase, Phase::Parked(services) if services.keys().any(|name| id(name) == id(service)));
+        let own = state.services.keys().filter(|service| !arrivals.contains(&id(service)));
         let unknown = own
             .chain(state.on_predecessor.keys())
             .find(|service| state.has_storage && !is_listed(service));

@@ -30,11 +30,16 @@ impl<'c> Occupancy<'c> {
             .filter(|(it, _)| self.nodes.is_fenced_host(self.cib, it))
     }
 
-    /// Whether a fenced node has to stay in the configuration, because a resource may reach it.
+    pub(in crate::cluster) fn arrivals_on(self, node: &'c str) -> impl Iterator<Item = &'c str> {
+        self.ledger.arrivals_on(node).filter(move |_| self.nodes.may_be_on(self.cib, node))
+    }
+
+    /// Whether a node that is down or fenced has to stay in the configuration, because a resource may reach it.
     pub(super) fn may_receive(self, node: &str) -> bool {
-        self.nodes.is_fenced_host(self.cib, node)
-            && (self.receivers().any(|(target, _)| target == node)
-                || self.plans.being_sent_to(node).next().is_some())
+        self.arrivals_on(node).next().is_some()
+            || self.nodes.is_fenced_host(self.cib, node)
+                && (self.receivers().any(|(target, _)| target == node)
+                    || self.plans.being_sent_to(node).next().is_some())
     }
 
     /// The fencings for which a removal or some of these actions wait, and which are not among them.

@@ -4,7 +4,6 @@
 //! [`life::next`] come from the CIB: whether the node is idle, and whether it would be fenced.
 
 use crate::cluster::Cluster;
-use crate::cluster::cib::histories::started_by;
 use crate::cluster::event::What;
 use crate::cluster::fencing::requests::show_request_to_engine;
 use crate::cluster::levels::feature::Feature;
@@ -171,7 +170,6 @@ impl Cluster {
             services.extend(self.cib.doubtful_services(node));
         }
         services.retain(|resource, _| !said.stopped.contains(resource));
-        services.extend(self.unfinished_arrivals(node));
         services.extend(said.running.clone());
         let (_, life) = self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
         self.claims.follow_sign_off(&self.cib, &self.plans, &self.nodes, node, &life.phase);
@@ -185,23 +183,6 @@ impl Cluster {
             self.interrupt(&format!("node {node} left"), news);
         }
         Ok(())
-    }
-
-    /// The services that a lost source may still send to a node. No stop there has ended them for certain.
-    fn unfinished_arrivals(&self, node: &str) -> Services {
-        let mut services = Services::new();
-        for source in self.nodes.absent() {
-            for (name, _) in self.migrations.unfinished_migrations(&self.cib, source) {
-                let claim = self.claims.ledger.get(&name, node);
-                if claim.is_some_and(|it| it.senders().any(|sender| sender == source))
-                    && let Some(history) = status::resource_history(&self.cib, source, &name)
-                    && let Some(agent) = status::agent_of(&self.cib, history)
-                {
-                    services.insert(name, started_by(agent));
-                }
-            }
-        }
-        services
     }
 
     fn show_absence(&mut self, node: &str, clean: bool, news: &mut Vec<What>) {

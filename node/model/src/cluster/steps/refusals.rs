@@ -123,6 +123,8 @@ impl Cluster {
                 .sent_as(node, base_name(service))
                 .is_none()
                 .then_some(Remedy::FenceAgain),
+            // A node that has left in order is not fenced for a doubt. It has to return, or be confirmed.
+            (None, _) if !self.occupancy().may_run_services(node) => None,
             (None, Some(Presence::Unprobed))
                 if request.purpose != Purpose::Promote && self.would_have_probed(node) =>
             {
@@ -148,7 +150,7 @@ impl Cluster {
     /// `on-fail=ignore`.
     fn needs_proof(&self, node: &str, service: &str, is_arrival: bool) -> bool {
         if !self.occupancy().may_run_services(node) {
-            return is_arrival && self.nodes.is_fenced_host(&self.cib, node);
+            return is_arrival && self.nodes.may_be_on(&self.cib, node);
         }
         let answers = self.nodes.can_answer(&self.cib, node);
         // Without fencing, a node that is silent counts as empty.

@@ -3,7 +3,6 @@
 use super::{GUEST, POWER, REMOTE, cib};
 use crate::cluster::attributes::SHUTDOWN;
 use crate::cluster::command::{Cleanup, Command, Lifetime};
-use crate::cluster::life::Phase;
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{is_online, runs_on, upgraded};
 use crate::sample::Sample;
@@ -101,17 +100,44 @@ fn lose_ends_of_migrations(mut sample: Sample) {
     }
 }
 
-#[test]
-fn a_target_that_leaves_before_its_lost_source_is_fenced_may_have_the_service() {
-    let (mut sim, ..) = migrating(&format!("{POWER}{GUEST}"), ["n2", "n3", "n1"]);
+/// The source of a migration is lost. Its target leaves in order, and gets the service before the source is fenced.
+fn with_service_on_departed_target() -> Sim {
+    let (mut sim, _, on_n1) = migrating(&format!("{POWER}{GUEST}"), ["n2", "n3", "n1"]);
     sim.disconnect(|_, node| node == "n2");
     sim.pass_time(5_000);
     sim.play_failing(|_, operation| operation.task == "fence");
     let incarnation = sim.leading().cluster().nodes()["n3"].incarnation;
+    sim.disconnect(|_, node| node == "n3");
     sim.commit(Command::NodeLost { node: "n3".into(), incarnation, clean: true });
-    assert!(sim.leading().cluster().may_run_services("n2"));
-    let life = sim.leading().cluster().life("n3").expect("it has joined").into_owned();
-    assert!(matches!(&life.phase, Phase::Parked(all) if all.contains_key("db")), "{life:?}");
+    sim.services.remove(&("n2".into(), "db".into()));
+    sim.services.insert(("n3".into(), "db".into()));
+    sim.commit(Command::ConfirmFenced { node: "n2".into() });
+    sim.configure_as(&on_n1);
+    (0..3).for_each(|_| sim.play_but(""));
+    assert_eq!(runs_on(&sim, "db"), ["n3"]);
+    sim
+}
+
+#[test]
+fn a_service_waits_for_a_departed_target_until_it_is_confirmed() {
+    let mut sim = with_service_on_departed_target();
+    sim.commit(Command::RemoveNode { node: "n3".into() });
+    (0..3).for_each(|_| sim.play_but(""));
+    assert_eq!(runs_on(&sim, "db"), ["n3"], "its removal proves nothing");
+
+    sim.services.remove(&("n3".into(), "db".into()));
+    sim.commit(Command::ConfirmFenced { node: "n3".into() });
+    (0..3).for_each(|_| sim.play_but(""));
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+}
+
+#[test]
+fn a_service_is_found_on_a_departed_target_that_returns() {
+    let mut sim = with_service_on_departed_target();
+    sim.restart_executor("n3", 2);
+    (0..3).for_each(|_| sim.play_but(""));
+    assert!(is_online(&sim, "n3"));
+    assert_eq!(runs_on(&sim, "db"), ["n1"]);
 }
 
 const NOT_ON_N1: &str =
