@@ -44,6 +44,20 @@ pub(super) fn has_only_cut_off(cib: &Cib, plans: &Plans, target: &str, report: &
     may_unfence(cib) && may_outlive(cib, plans, target, report)
 }
 
+/// Whether a later plan may have unfenced the target of a fencing before its result has arrived. A plan only holds that
+/// back while it waits for the fencing.
+pub(in crate::cluster) fn may_be_undone(
+    cib: &Cib,
+    plans: &Plans,
+    target: &str,
+    order: OrderKey,
+    report: &str,
+) -> bool {
+    let is_awaited =
+        plans.awaited(order).is_some() && attributes::transient(cib, target, UNFENCED).is_none();
+    order.transition < plans.planned && !is_awaited && has_only_cut_off(cib, plans, target, report)
+}
+
 /// Marks the nodes that get something from the present devices which they did not get from the earlier ones.
 pub(in crate::cluster) fn outdate_unfencings(
     cib: &mut Cib,

@@ -5,7 +5,7 @@ use lockstep_engine::graph::GraphAction;
 use super::departures::NotFenced;
 use crate::cluster::Cluster;
 use crate::cluster::event::What;
-use crate::cluster::fencing::access::{UNFENCED, let_in};
+use crate::cluster::fencing::access::{UNFENCED, let_in, may_be_undone};
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::fencing::requests::{UNFORESEEN, show_request_to_engine};
@@ -22,7 +22,7 @@ pub(in crate::cluster) struct EndedFencing<'a> {
     pub(in crate::cluster) action: &'a GraphAction,
     pub(in crate::cluster) outcome: &'a Outcome,
     pub(in crate::cluster) succeeded: bool,
-    /// Whether its target has begun another tenure since the plan.
+    /// Whether its target has begun another tenure since the plan, or may have its storage back.
     pub(in crate::cluster) is_late: bool,
 }
 
@@ -46,7 +46,11 @@ impl Cluster {
         };
         // If the node has restarted since, it may be lost again. This result does not say whether it can be fenced then.
         let is_late =
-            self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after);
+            self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after)
+                || self.cib.has_claims()
+                    && succeeded
+                    && is_switching_off(action)
+                    && may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason);
         if succeeded
             && !is_late
             && let Err(NotFenced::Parked(services)) =

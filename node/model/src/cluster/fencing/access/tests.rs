@@ -79,6 +79,29 @@ fn lose_n2(sim: &mut Sim, by: &str) {
 }
 
 #[test]
+fn a_cut_off_does_not_count_once_a_later_plan_may_have_undone_it() {
+    let mut sim = running(&cib("devices", "/a"));
+    sim.name_tenure("n2");
+    sim.play_but("");
+    sim.disconnect(|_, node| node == "n2");
+    sim.pass_time(5_000);
+    let (fencer, order) = sim.fencing_of("n2").expect("a fencing");
+    sim.disconnect(|_, node| node == fencer);
+    let report = fencing_report("off", "n2", "device");
+    sim.end_with(&fencer, &order, Outcome::new(ResultCode::OK, Status::Done, report));
+
+    (0..3).for_each(|controller| sim.connect(controller, "n2"));
+    sim.pass_time(5_000);
+    sim.end("n3", &order, 1);
+    sim.pass_time(100);
+    (0..3).for_each(|controller| sim.connect(controller, &fencer));
+    let cluster = sim.leading().cluster();
+    let mut fencings = cluster.fencings().iter();
+    assert!(fencings.any(|it| it.target == "n2" && it.action == "reboot" && it.succeeded));
+    assert!(cluster.may_run_services("n2"));
+}
+
+#[test]
 fn no_other_device_gives_back_what_a_disabled_one_has_taken() {
     let spare = r#"<primitive id="spare" class="stonith" type="fence_apc"/></resources>"#;
     let enabled = cib("devices", "/a").replace("</resources>", spare);
