@@ -94,6 +94,14 @@ pub(in crate::cluster) fn assume_arrived(
             copy.remove(sent);
         }
     }
+    // A probe may have found the service since. The engine still takes its migration for half done.
+    for (source, state) in status::states(cib) {
+        for (resource, history) in status::histories(cib, state) {
+            if sent_from(cib, history).is_some_and(|(_, target, _)| target == node) {
+                status::forget_resource(copy, source, resource);
+            }
+        }
+    }
 }
 
 /// Migrations to a node that may be under way: resource and source node.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::plan::seen_from;
 use super::*;
 use crate::cluster::command::{Command, Lifetime, VERSION};
+use crate::cluster::plans::action::is_on;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::status;
 use crate::cluster::testing::{Scripted, Step as Written, cluster_step, graph, pseudo, step};
@@ -274,15 +275,16 @@ fn it_is_told_when_the_policy_is_carried_out() {
     assert!(said(&sim).unwrap().contains("the services on n1 have been stopped"));
 }
 
-/// A migratable resource that runs on n2.
-fn vm_on_n2() -> Sim {
-    const CIB: &str = r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration>
+const VM: &str = r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-with="pacemaker-4.0"><configuration>
         <crm_config><cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config>
         <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>
         <primitive id="vm" class="ocf" provider="p" type="T"><meta_attributes id="m"><nvpair id="a" name="allow-migrate" value="true"/></meta_attributes></primitive>
         </resources><constraints><rsc_location id="l" rsc="vm" node="n2" score="10"/></constraints></configuration></cib>"#;
+
+/// A migratable resource that runs on n2.
+fn vm_on_n2() -> Sim {
     let mut sim = follower(1, Arc::new(Engine));
-    sim.commit(Command::ReplaceConfig { expected: None, cib: CIB.into() });
+    sim.commit(Command::ReplaceConfig { expected: None, cib: VM.into() });
     sim.commit_node_up("n1", 1, 1);
     sim.commit_node_up("n2", 2, 1);
     sim.commit_plan();
@@ -290,20 +292,51 @@ fn vm_on_n2() -> Sim {
     sim
 }
 
+/// Carries out a migration up to this task.
+fn send_vm_to_n1(sim: &mut Sim, got_to: &str) {
+    sim.commit(Command::ReplaceConfig {
+        expected: None,
+        cib: VM.replace(r#"node="n2""#, r#"node="n1""#).into(),
+    });
+    sim.commit_plan();
+    sim.commit_results_until(got_to);
+}
+
 #[test]
 fn what_was_being_migrated_here_is_stopped_however_far_it_got() {
     for got_to in ["migrate_to", "migrate_from", "stop"] {
         let mut sim = vm_on_n2();
-        sim.commit(Command::SetAttribute {
-            node: "n2".into(),
-            name: "standby".into(),
-            value: Some("on".into()),
-            lifetime: Lifetime::Permanent,
-        });
-        sim.commit_plan();
-        sim.commit_results_until(got_to);
+        send_vm_to_n1(&mut sim, got_to);
         assert_eq!(lose_quorum(&mut sim).0, ["stop vm"], "{got_to}");
     }
+}
+
+#[test]
+fn what_a_probe_has_found_here_halfway_through_its_migration_is_stopped() {
+    let mut sim = vm_on_n2();
+    send_vm_to_n1(&mut sim, "migrate_from");
+    sim.commit_node_up("n1", 3, 2);
+    sim.commit_plan();
+    let cluster = sim.controller(0).cluster();
+    let plan = cluster.transition().expect("a plan");
+    let probe = plan.ready().find(|at| is_on(plan.action(*at), "n1")).expect("a probe");
+    let found = report(plan.order_of(probe), Outcome::new(ResultCode::OK, Status::Done, ""));
+    sim.commit(Command::Report {
+        node: "n1".into(),
+        journal: 3,
+        report: Report { sequence: 1, ..found },
+    });
+    // The latest plan does not go on with the migration.
+    let maintenance = |value: Option<&str>| Command::SetAttribute {
+        node: "n2".into(),
+        name: "maintenance".into(),
+        value: value.map(str::to_owned),
+        lifetime: Lifetime::Permanent,
+    };
+    sim.commit(maintenance(Some("true")));
+    sim.commit_plan();
+    sim.commit(maintenance(None));
+    assert_eq!(lose_quorum(&mut sim).0, ["stop vm"]);
 }
 
 /// It was away while others had something started here, and is alone when it is back.
