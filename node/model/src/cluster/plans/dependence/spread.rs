@@ -39,8 +39,6 @@ struct Work<'a> {
     does_more_than_start: bool,
     /// Whether the plan stops, demotes or migrates a resource that has not failed.
     interrupts: bool,
-    /// Whether a service that is down waits for a planned action.
-    recovers: bool,
 }
 
 pub(super) struct Spread<'a> {
@@ -49,6 +47,8 @@ pub(super) struct Spread<'a> {
     /// The clones whose instances do not depend on each other.
     independent: BTreeSet<String>,
     work: BTreeMap<Part<'a>, Work<'a>>,
+    /// The services with an action for which one that is down waits, and those that could pass dependence on to them.
+    urgent: BTreeSet<Service<'a>>,
     /// The services that the plan changes on each node.
     changed_on: BTreeMap<&'a str, BTreeSet<Service<'a>>>,
     /// The neighbours of a service, kept for its next instance.
@@ -69,6 +69,7 @@ impl<'a> Spread<'a> {
             is_by_node: Feature::DependsByNode.is_in(input.level),
             independent: BTreeSet::new(),
             work: BTreeMap::new(),
+            urgent: BTreeSet::new(),
             changed_on: BTreeMap::new(),
             neighbours: BTreeMap::new(),
             visited: Visited::default(),
@@ -83,6 +84,7 @@ impl<'a> Spread<'a> {
             spread.add_planned(action, urgency);
         }
         actions().skip(planned).for_each(|action| spread.add_carried(action));
+        spread.extend_urgency();
         spread
     }
 
@@ -124,7 +126,7 @@ impl<'a> Spread<'a> {
         self.work.get(&part).is_some_and(|work| match bond {
             Bond::Order | Bond::Node | Bond::Attribute => work.is_planned,
             Bond::Supply => work.does_more_than_start,
-            Bond::Preference => work.interrupts && !work.recovers,
+            Bond::Preference => work.interrupts && !self.urgent.contains(part.service),
         })
     }
 
@@ -180,10 +182,20 @@ impl<'a> Spread<'a> {
             work.is_planned = true;
             work.does_more_than_start |= moves && task != Task::Start;
             work.interrupts |= urgency == Urgency::Rebalancing;
-            work.recovers |= matches!(urgency, Urgency::Recovery { .. });
+            self.urgent.extend(matches!(urgency, Urgency::Recovery { .. }).then_some(part.service));
             for node in &places {
                 self.changed_on.entry(node).or_default().insert(part.service);
             }
+        }
+    }
+
+    fn extend_urgency(&mut self) {
+        let (mut open, mut visited) = (Vec::from_iter(self.urgent.clone()), Visited::default());
+        while let Some(service) = open.pop() {
+            let related = self.relations.neighbours(service, &Bond::MANDATORY, &mut visited);
+            let is_planned =
+                |it: &Service<'a>| self.work.get(&Part::whole(it)).is_some_and(|it| it.is_planned);
+            open.extend(related.into_iter().filter(is_planned).filter(|it| self.urgent.insert(it)));
         }
     }
 

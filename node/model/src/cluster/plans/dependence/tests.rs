@@ -123,6 +123,20 @@ fn a_colocation_holds_on_the_nodes_of_its_services() {
 }
 
 #[test]
+fn a_preference_holds_back_no_move_that_would_hold_back_a_recovery() {
+    let cib = cib(
+        "",
+        r#"<rsc_colocation rsc="b" with-rsc="a" score="50"/><rsc_order first="hub" then="b"/>
+        <rsc_order first="hub" then="c"/>"#,
+    );
+    let leaves = |stop, start| [step(stop, "n1", &[]), step(start, "n3", &[])];
+    let moves = [leaves("b_stop_0", "b_start_0"), leaves("hub_stop_0", "hub_start_0")].concat();
+    assert!(free_at(VERSION, &cib, stop_of_a(), &moves).is_empty());
+    let with_recovery = [moves, vec![start("c_start_0")]].concat();
+    assert_eq!(free_at(VERSION, &cib, stop_of_a(), &with_recovery).len(), with_recovery.len());
+}
+
+#[test]
 fn a_set_may_make_its_colocation_mandatory() {
     let set = r#"<resource_set score="-INFINITY"><resource_ref id="a"/><resource_ref id="b"/></resource_set>"#;
     let cib = cib("", &format!(r#"<rsc_colocation score="1">{set}</rsc_colocation>"#));
