@@ -50,8 +50,12 @@ impl Cluster {
         let absent = self.nodes.absent().filter(|node| self.nodes.was_remote(&self.cib, node));
         let connected =
             absent.filter_map(|it| Some((it.to_owned(), self.cib.connection(it)?.host)));
-        for (guest, host) in Vec::from_iter(connected) {
-            let configured = self.nodes.configured_or_implied(&self.cib);
+        let connected = Vec::from_iter(connected);
+        if connected.is_empty() {
+            return;
+        }
+        let configured = self.nodes.configured_or_implied(&self.cib);
+        for (guest, host) in connected {
             let open = self.cib.open_histories(&guest);
             if open.iter().all(|(service, _)| !configured.contains(base_name(service))) {
                 status::forget_resource(&mut self.cib.xml, &host, &guest);

@@ -1,6 +1,7 @@
 //! Tests cleanups of the resources that guests and bundles imply.
 
-use super::{IN_BUNDLE, bundle, cib_with_guest, let_in, runs, state};
+use super::bundles::{IN_BUNDLE, bundle, let_in};
+use super::{cib_with_guest, runs, state};
 use crate::cluster::command::Command;
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{cleanup, is_online, upgraded};
