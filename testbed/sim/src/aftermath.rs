@@ -238,7 +238,7 @@ impl World {
             "AFTERMATH: n{} is lost for good; survival is promised: {is_promised}",
             machine + 1
         );
-        // A guest has no hardware that could stay broken. The next start of its machine brings it back.
+        // A guest has no hardware. One that does not come back with its machine is a damage.
         if !self.is_guest(machine) {
             self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
         }

@@ -28,6 +28,8 @@ pub(super) enum Damage {
     Watchdog(MachineId),
     /// The disk of this machine's controller is full.
     FullDisk(MachineId),
+    /// This guest's virtual machine or container starts, but its executor does not.
+    Guest(MachineId),
     Grey(Grey),
     /// The cluster is in maintenance, and Lockstep is stopped on a sound machine.
     Maintenance,
@@ -38,9 +40,11 @@ impl Damage {
     fn is_among(self, machines: usize) -> bool {
         match self {
             Self::Devices | Self::Maintenance => true,
-            Self::Plug(at) | Self::Programs(at) | Self::Watchdog(at) | Self::FullDisk(at) => {
-                at < machines
-            }
+            Self::Plug(at)
+            | Self::Programs(at)
+            | Self::Watchdog(at)
+            | Self::FullDisk(at)
+            | Self::Guest(at) => at < machines,
             Self::Grey(grey) => grey.is_among(machines),
         }
     }
@@ -52,6 +56,7 @@ impl Damage {
             Self::Devices
             | Self::Programs(_)
             | Self::FullDisk(_)
+            | Self::Guest(_)
             | Self::Grey(_)
             | Self::Maintenance => None,
         }
@@ -75,6 +80,7 @@ impl World {
             2 => Some(Damage::Programs(machine)),
             3 => Some(Damage::FullDisk(controller)),
             4 if may_stop_machine && self.may_leave_services_behind() => Some(Damage::Maintenance),
+            4..7 if self.is_guest(machine) => Some(Damage::Guest(machine)),
             5.. if self.configuration.is_fenced() => {
                 Some(Damage::Grey(self.some_grey(self.scenario.voters)))
             }
@@ -95,6 +101,11 @@ impl World {
                 self.lose_power(machine, false);
                 return NOTICE_US;
             }
+            Some(Damage::Guest(machine)) => {
+                self.machines[machine].unplugged_until = self.now + self.scenario.settle_us;
+                self.power_off(machine);
+                return NOTICE_US;
+            }
             Some(Damage::Grey(grey)) => {
                 self.begin_lasting_grey(grey);
                 return NOTICE_US;
@@ -111,7 +122,7 @@ impl World {
         let words: &[&str] = match self.damage() {
             Some(Damage::Devices) => &["fence device", "fix the cause"],
             Some(Damage::Plug(_) | Damage::Watchdog(_)) => &["device"],
-            Some(Damage::Programs(_)) => &["fix that", "fix the cause"],
+            Some(Damage::Programs(_) | Damage::Guest(_)) => &["fix that", "fix the cause"],
             Some(Damage::FullDisk(_)) => &["free some space"],
             Some(Damage::Grey(Grey::Frozen { .. } | Grey::ReadOnly(_))) => &["repair the storage"],
             Some(Damage::Grey(Grey::NoExecutor(_) | Grey::EndingExecutor(_))) => {
@@ -127,6 +138,7 @@ impl World {
             note!(self, "OPERATOR: repairs {damage:?}");
             match damage {
                 Damage::FullDisk(machine) => self.machines[machine].log_disk.set_room(None),
+                Damage::Guest(machine) => self.machines[machine].unplugged_until = 0,
                 Damage::Grey(grey) => self.end_grey(grey),
                 _ => {}
             }
