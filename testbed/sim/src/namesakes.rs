@@ -129,10 +129,11 @@ impl World {
         else {
             return;
         };
+        let is_known = !cluster.has_other_machine(&node, self.machines[machine].hardware);
         self.checks.excuses.grant(Excuse::PredecessorConfirmed, true);
         note!(self, "OPERATOR: confirms that the earlier {node} is off");
-        if !self.machines[machine].services.is_empty() {
-            // A namesake runs nothing, so this is the first machine.
+        if is_known && !self.machines[machine].services.is_empty() {
+            // Only a migration brings a service to a namesake, so this is the first machine.
             return self
                 .violate("6 (it converges)", format!("{node} is taken for its own namesake"));
         }

@@ -170,7 +170,7 @@ struct Change {
 pub(super) struct Client {
     changes: BTreeMap<u64, Change>,
     acknowledged: BTreeSet<RequestId>,
-    refused: BTreeSet<RequestId>,
+    pub(super) refused: BTreeSet<RequestId>,
     /// The latest change of each attribute that agents set, by machine and name.
     kept: BTreeMap<(MachineId, String), u64>,
 }

@@ -268,7 +268,11 @@ impl World {
         // A controller that reads the log again repeats its events.
         let is_news = self.runbooks.as_mut().is_some_and(|it| it.removals.insert(index));
         if is_news && self.configuration.removed.insert(node.to_owned()) {
-            self.checks.commands.removed(machine, self.process(machine, Part::Executor).life);
+            self.checks.commands.removed(
+                machine,
+                index,
+                self.process(machine, Part::Executor).life,
+            );
             self.remove_member(machine);
         }
     }

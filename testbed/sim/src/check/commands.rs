@@ -22,8 +22,7 @@ pub(crate) const RULE: &str = "10 (what is acknowledged has happened)";
 #[derive(Debug, Default)]
 pub(crate) struct CommandChecks {
     fencings: Vec<FenceRequest>,
-    /// For each removed machine, the last life of its executor that may still get orders.
-    removed: BTreeMap<MachineId, u64>,
+    removed: BTreeMap<MachineId, Removal>,
     /// The services of each machine that were unmanaged when it was last ordered to leave.
     unmanaged: BTreeMap<MachineId, BTreeSet<String>>,
 }
@@ -38,13 +37,22 @@ struct FenceRequest {
     incarnation: u64,
 }
 
+#[derive(Debug)]
+struct Removal {
+    /// Its log index.
+    index: u64,
+    /// The last life of the machine's executor that may still get orders.
+    life: u64,
+}
+
 impl CommandChecks {
     pub(super) fn give_up_after(&mut self, index: u64) {
         self.fencings.retain(|request| request.index <= index);
+        self.removed.retain(|_, removal| removal.index <= index);
     }
 
-    pub(crate) fn removed(&mut self, machine: MachineId, life: u64) {
-        self.removed.insert(machine, life);
+    pub(crate) fn removed(&mut self, machine: MachineId, index: u64, life: u64) {
+        self.removed.insert(machine, Removal { index, life });
     }
 
     pub(crate) fn admitted(&mut self, machine: MachineId) {
@@ -145,7 +153,7 @@ impl World {
     pub(crate) fn check_not_removed(&mut self, machine: MachineId, operation: &Operation) {
         let life = self.process(machine, Part::Executor).life;
         let is_shut_out =
-            self.checks.commands.removed.get(&machine).is_some_and(|last| life > *last);
+            self.checks.commands.removed.get(&machine).is_some_and(|last| life > last.life);
         if is_shut_out && matches!(operation.task.as_str(), "start" | "promote" | "migrate_from") {
             let Operation { task, resource, .. } = operation;
             self.violate(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use lockstep_consensus::types::Members;
 use lockstep_daemon::host::executor::tenancy::Tenancy;
 use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::command::RequestId;
 use lockstep_model::cluster::levels::feature::Feature;
 
 use super::super::disk::Disk;
@@ -24,6 +25,8 @@ pub(super) struct Snapshot {
     plan: u64,
     members: Arc<Members>,
     guarded: BTreeSet<MachineId>,
+    /// A request that is refused later may have its entry on these disks.
+    refused: BTreeSet<RequestId>,
 }
 
 impl World {
@@ -66,6 +69,7 @@ impl World {
             plan: cluster.planned(),
             members: own.group.members(),
             guarded,
+            refused: self.client.refused.clone(),
         });
         note!(self, "the disks of all controllers get a snapshot");
         let wait = self.operator_draws("restore_us", EVERY_US);
@@ -101,5 +105,6 @@ impl World {
         self.checks.log.forget_leaders();
         let lost = self.checks.give_up_after(snapshot.index, snapshot.plan);
         self.give_up_promises(lost);
+        self.client.refused = snapshot.refused;
     }
 }
