@@ -158,7 +158,7 @@ impl Claims {
     ) {
         if cib.has_claims() {
             self.ledger.end_sending(node, plans.planned);
-            self.follow_end_of_tenure(plans, nodes, node, u64::MAX, phase);
+            self.follow_end_of_tenure(plans, nodes, node, BEFORE_ALL_PLANS, phase);
         }
     }
 

@@ -110,6 +110,9 @@ impl<'c> Occupancy<'c> {
 
     /// Why a node has to stay in the configuration; `None` if no service can be running there.
     pub(in crate::cluster) fn obstacle_to_removal(self, node: &str) -> Option<Obstacle> {
+        if !self.nodes.is_online(node) && self.arrivals_on(node).next().is_some() {
+            return Some(Obstacle::Unfenced);
+        }
         if !self.cib.is_configured || self.nodes.is_former_remote(self.cib, node) {
             return None;
         }

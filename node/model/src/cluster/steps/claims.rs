@@ -2,8 +2,10 @@
 
 use crate::cluster::event::What;
 use crate::cluster::ledger::Claim;
-use crate::cluster::migrations::traces::mark_for_probe;
+use crate::cluster::migrations::traces::{mark_for_probe, sent_from};
+use crate::cluster::plans::action::instance;
 use crate::cluster::refusal::Refusal;
+use crate::cluster::status::Presence;
 use crate::cluster::{Cluster, status};
 use crate::orders::tenure::{Progress, Services, Tenant};
 
@@ -17,6 +19,25 @@ impl Cluster {
         if let Some(reason) = self.resolve_refusals(news) {
             self.interrupt(&reason, news);
             self.claims.grant_due_requests(&self.plans);
+        }
+    }
+
+    /// Ends the claims of migrations to a node that leaves, if their services have stayed where they were. No probe could
+    /// do that later.
+    pub(in crate::cluster) fn waive_refuted_arrivals(&mut self, node: &str) {
+        let ledger = &self.claims.ledger;
+        let stays_on = |source: &str, service: &str| {
+            let history = status::resource_history(&self.cib, source, service);
+            self.nodes.can_answer(&self.cib, source)
+                && matches!(self.cib.presence_on(source, service), Some(Presence::Running(_)))
+                && history.is_some_and(|history| sent_from(&self.cib, history).is_none())
+        };
+        let refuted = ledger.arrivals_on(node).filter(|service| {
+            self.plans.being_sent_to(node).all(|action| instance(action) != Some(service))
+                && ledger.nodes_of(service).any(|source| stays_on(source, service))
+        });
+        for service in Vec::from_iter(refuted.map(str::to_owned)) {
+            self.claims.waive_claim(&self.plans, &self.nodes, &service, node);
         }
     }
 

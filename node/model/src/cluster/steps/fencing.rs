@@ -45,12 +45,13 @@ impl Cluster {
             return succeeded;
         };
         // If the node has restarted since, it may be lost again. This result does not say whether it can be fenced then.
-        let is_late =
-            self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after)
-                || self.cib.has_claims()
-                    && succeeded
-                    && is_switching_off(action)
-                    && may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason);
+        let is_back =
+            self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after);
+        let is_late = is_back
+            || self.cib.has_claims()
+                && succeeded
+                && is_switching_off(action)
+                && may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason);
         if succeeded
             && !is_late
             && let Err(NotFenced::Parked(services)) =
@@ -63,7 +64,7 @@ impl Cluster {
             *outcome = Outcome { began_at: outcome.began_at, ..Outcome::error(reason) };
             succeeded = false;
         }
-        if is_switching_off(action) && is_late && succeeded {
+        if is_switching_off(action) && is_back && succeeded {
             self.fulfil_request_late(target, operation_of(action), order, &outcome.reason);
         }
         if is_switching_off(action) && (is_late || !succeeded) {

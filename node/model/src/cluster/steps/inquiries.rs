@@ -24,8 +24,8 @@ impl Cluster {
             {
                 self.settle_arrival(target, name);
             }
-            // The service has stayed, so it cannot have reached the target after that node's fencing.
-            if target != found && self.nodes.is_fenced_host(&self.cib, target) {
+            // The service has stayed, so it cannot have reached the target after that node has gone.
+            if target != found && !self.occupancy().may_run_services(target) {
                 self.claims.waive_claim(&self.plans, &self.nodes, name, target);
             }
         }

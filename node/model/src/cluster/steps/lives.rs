@@ -172,6 +172,7 @@ impl Cluster {
         services.retain(|resource, _| !said.stopped.contains(resource));
         services.extend(said.running.clone());
         let (_, life) = self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
+        self.waive_refuted_arrivals(node);
         self.claims.follow_sign_off(&self.cib, &self.plans, &self.nodes, node, &life.phase);
         let was_in_use = self.cib.shows_activity(node);
         self.cib.forget_stopped(node, &said.stopped);

@@ -6,6 +6,7 @@ use lockstep_engine::graph::Graph;
 
 use super::*;
 use crate::cluster::command::{Command, Entry, VERSION};
+use crate::cluster::ledger::Role;
 use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step, with_tenure};
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
@@ -138,6 +139,21 @@ fn the_agent_of_a_migration_outlasts_a_failure_and_the_history_of_its_source() {
         rig.lose("n2");
         rig.apply(Command::ConfirmFenced { node: "n2".into() }).unwrap();
         assert_eq!(rig.cluster.migrations.sent_as("n2", "vm"), None);
+    }
+}
+
+#[test]
+fn a_target_that_leaves_only_keeps_its_claim_while_the_source_may_send() {
+    for (is_called_off, claims) in [(false, 1), (true, 0)] {
+        let mut rig = Rig::new();
+        rig.cluster.claims.ledger.find("vm", "n1", Role::Active);
+        rig.cluster.claims.ledger.doubt_node("n1");
+        if is_called_off {
+            rig.plan();
+        }
+        assert_eq!(rig.cluster.arrivals_on("n2").count(), 1);
+        rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 2, clean: true }).unwrap();
+        assert_eq!(rig.cluster.arrivals_on("n2").count(), claims);
     }
 }
 

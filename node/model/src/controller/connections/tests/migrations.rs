@@ -2,9 +2,10 @@
 
 use super::{GUEST, POWER, REMOTE, cib};
 use crate::cluster::attributes::SHUTDOWN;
-use crate::cluster::command::{Cleanup, Command, Lifetime};
+use crate::cluster::command::{Cleanup, Command, Lifetime, NodeNews};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{is_online, runs_on, upgraded};
+use crate::orders::tenure::SignOff;
 use crate::sample::Sample;
 
 /// A cluster that has begun to migrate `db` to a node, with the order for that, and a configuration that prefers another.
@@ -100,18 +101,30 @@ fn lose_ends_of_migrations(mut sample: Sample) {
     }
 }
 
-/// The source of a migration is lost. Its target leaves in order, and gets the service before the source is fenced.
-fn with_service_on_departed_target() -> Sim {
-    let (mut sim, _, on_n1) = migrating(&format!("{POWER}{GUEST}"), ["n2", "n3", "n1"]);
+fn sign_off(sim: &mut Sim, node: &str) {
+    let tenant = sim.leading().cluster().life(node).expect("it has joined").tenant;
+    sim.disconnect(|_, it| it == node);
+    let news = NodeNews::SignOff(SignOff::without_services(tenant));
+    sim.commit(Command::Life { node: node.into(), news });
+}
+
+/// The source of a migration is lost, and still sends the service to n3. That node leaves in order, before or after the
+/// end of the source.
+fn with_service_on_departed_target(leaves_first: bool) -> Sim {
+    let (mut sim, _, on_n1) = migrating(REMOTE, ["n2", "n3", "n1"]);
+    sim.name_tenure("n3");
     sim.disconnect(|_, node| node == "n2");
     sim.pass_time(5_000);
     sim.play_failing(|_, operation| operation.task == "fence");
-    let incarnation = sim.leading().cluster().nodes()["n3"].incarnation;
-    sim.disconnect(|_, node| node == "n3");
-    sim.commit(Command::NodeLost { node: "n3".into(), incarnation, clean: true });
+    if leaves_first {
+        sign_off(&mut sim, "n3");
+    }
     sim.services.remove(&("n2".into(), "db".into()));
     sim.services.insert(("n3".into(), "db".into()));
     sim.commit(Command::ConfirmFenced { node: "n2".into() });
+    if !leaves_first {
+        sign_off(&mut sim, "n3");
+    }
     sim.configure_as(&on_n1);
     (0..3).for_each(|_| sim.play_but(""));
     assert_eq!(runs_on(&sim, "db"), ["n3"]);
@@ -120,21 +133,24 @@ fn with_service_on_departed_target() -> Sim {
 
 #[test]
 fn a_service_waits_for_a_departed_target_until_it_is_confirmed() {
-    let mut sim = with_service_on_departed_target();
-    sim.commit(Command::RemoveNode { node: "n3".into() });
-    (0..3).for_each(|_| sim.play_but(""));
-    assert_eq!(runs_on(&sim, "db"), ["n3"], "its removal proves nothing");
+    for leaves_first in [true, false] {
+        let mut sim = with_service_on_departed_target(leaves_first);
+        sim.commit(Command::RemoveNode { node: "n3".into() });
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_eq!(runs_on(&sim, "db"), ["n3"], "its removal proves nothing");
 
-    sim.services.remove(&("n3".into(), "db".into()));
-    sim.commit(Command::ConfirmFenced { node: "n3".into() });
-    (0..3).for_each(|_| sim.play_but(""));
-    assert_eq!(runs_on(&sim, "db"), ["n1"]);
+        sim.services.remove(&("n3".into(), "db".into()));
+        sim.commit(Command::ConfirmFenced { node: "n3".into() });
+        (0..3).for_each(|_| sim.play_but(""));
+        assert_eq!(runs_on(&sim, "db"), ["n1"], "{leaves_first}");
+    }
 }
 
 #[test]
 fn a_service_is_found_on_a_departed_target_that_returns() {
-    let mut sim = with_service_on_departed_target();
-    sim.restart_executor("n3", 2);
+    let mut sim = with_service_on_departed_target(true);
+    sim.boot("n3", 9);
+    sim.services.insert(("n3".into(), "db".into()));
     (0..3).for_each(|_| sim.play_but(""));
     assert!(is_online(&sim, "n3"));
     assert_eq!(runs_on(&sim, "db"), ["n1"]);
