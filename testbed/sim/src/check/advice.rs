@@ -26,7 +26,7 @@ pub(super) struct AdviceChecks {
     remedy: Option<Followed>,
 }
 
-/// The words for a wait. If it is for a fencing, also the process of that node: the next one is fenced anew.
+/// The words for a wait. If it is for a fencing, also the process of that node: its next process needs another one.
 type Wait = (String, Option<u64>);
 
 /// A first remedy that says nothing of fencing.
