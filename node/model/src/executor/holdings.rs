@@ -217,12 +217,16 @@ impl Holdings {
     /// Takes in what the agent that started a resource answered to a monitor.
     pub(super) fn look(&mut self, resource: &str, outcome: &Outcome) -> Answer {
         if let Some(mut arrived) = self.absent.remove(resource) {
-            let runs = outcome.has_found_service();
-            if runs {
+            if outcome.has_found_service() {
                 arrived.report.outcome = outcome.clone();
                 self.held.insert(resource.to_owned(), arrived);
+            } else if says_stopped(outcome) || says_impossible(outcome) {
+                return Answer::IsGone;
+            } else {
+                // A failure proves nothing, and the configured agent would miss the service.
+                self.absent.insert(resource.to_owned(), arrived);
             }
-            return Answer::of(runs);
+            return Answer::MayRun;
         }
         // After a boot something runs only if the machine itself started it. An agent that cannot say
         // (its disk is not mounted yet) must not have it stopped, which may fail, and the node fenced

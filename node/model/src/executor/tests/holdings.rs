@@ -283,6 +283,18 @@ fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
 }
 
 #[test]
+fn a_failure_of_the_agent_that_sent_a_resource_is_no_proof_of_its_absence() {
+    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
+    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
+    let mut probe = by("Dummy", "monitor", 0);
+    probe.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
+    let mut rig = Rig::led_by(LEADER, 1);
+    let (asked, ended) = ordered(&mut rig, 1, probe, ResultCode::UNKNOWN_ERROR);
+    assert_eq!((asked.as_str(), ended.runs.len()), ("nginx", 0));
+    assert_eq!(ordered(&mut rig, 2, by("Dummy", "stop", 0), ResultCode::OK).0, "nginx");
+}
+
+#[test]
 fn an_answer_counts_for_the_agent_that_was_asked() {
     let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
     let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
