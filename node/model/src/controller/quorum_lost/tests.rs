@@ -292,21 +292,18 @@ fn vm_on_n2() -> Sim {
     sim
 }
 
-/// Carries out a migration up to this task.
-fn send_vm_to_n1(sim: &mut Sim, got_to: &str) {
-    sim.commit(Command::ReplaceConfig {
-        expected: None,
-        cib: VM.replace(r#"node="n2""#, r#"node="n1""#).into(),
-    });
-    sim.commit_plan();
-    sim.commit_results_until(got_to);
-}
-
 #[test]
 fn what_was_being_migrated_here_is_stopped_however_far_it_got() {
     for got_to in ["migrate_to", "migrate_from", "stop"] {
         let mut sim = vm_on_n2();
-        send_vm_to_n1(&mut sim, got_to);
+        sim.commit(Command::SetAttribute {
+            node: "n2".into(),
+            name: "standby".into(),
+            value: Some("on".into()),
+            lifetime: Lifetime::Permanent,
+        });
+        sim.commit_plan();
+        sim.commit_results_until(got_to);
         assert_eq!(lose_quorum(&mut sim).0, ["stop vm"], "{got_to}");
     }
 }
@@ -314,7 +311,10 @@ fn what_was_being_migrated_here_is_stopped_however_far_it_got() {
 #[test]
 fn what_a_probe_has_found_here_halfway_through_its_migration_is_stopped() {
     let mut sim = vm_on_n2();
-    send_vm_to_n1(&mut sim, "migrate_from");
+    let cib = VM.replace(r#"node="n2""#, r#"node="n1""#).into();
+    sim.commit(Command::ReplaceConfig { expected: None, cib });
+    sim.commit_plan();
+    sim.commit_results_until("migrate_from");
     sim.commit_node_up("n1", 3, 2);
     sim.commit_plan();
     let cluster = sim.controller(0).cluster();

@@ -258,16 +258,18 @@ fn a_probe_where_a_migration_went_asks_first_who_was_configured_before_it() {
     }
 }
 
+/// An operation of `Dummy` for a resource that `nginx` has sent here.
+fn after_migration(task: &str) -> Operation {
+    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
+    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
+    let mut operation = by("Dummy", task, 0);
+    operation.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
+    operation
+}
+
 /// The resource was probed here with one agent, migrated here with a second, and is configured with a third.
 #[test]
 fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
-    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
-    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
-    let after_migration = |task| {
-        let mut operation = by("Dummy", task, 0);
-        operation.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
-        operation
-    };
     for (was_probed, probes) in [(false, false), (true, false), (false, true), (true, true)] {
         let mut rig = Rig::led_by(LEADER, 1);
         if was_probed {
@@ -284,10 +286,7 @@ fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
 
 #[test]
 fn a_failure_of_the_agent_that_sent_a_resource_is_no_proof_of_its_absence() {
-    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
-    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
-    let mut probe = by("Dummy", "monitor", 0);
-    probe.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
+    let probe = after_migration("monitor");
     let mut rig = Rig::led_by(LEADER, 1);
     let (asked, ended) = ordered(&mut rig, 1, probe, ResultCode::UNKNOWN_ERROR);
     assert_eq!((asked.as_str(), ended.runs.len()), ("nginx", 0));
@@ -296,12 +295,7 @@ fn a_failure_of_the_agent_that_sent_a_resource_is_no_proof_of_its_absence() {
 
 #[test]
 fn an_answer_counts_for_the_agent_that_was_asked() {
-    let Operation { agent, parameters, .. } = by("nginx", "migrate_to", 0);
-    let sent = Remains { task: "migrate_to".to_owned(), agent, parameters };
-    let mut stop = by("Dummy", "stop", 0);
-    stop.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
-    let mut probe = stop.clone();
-    probe.task = "monitor".to_owned();
+    let (probe, stop) = (after_migration("monitor"), after_migration("stop"));
     let absent = || Outcome::new(ResultCode::NOT_RUNNING, Status::Done, "");
     let mut rig = Rig::led_by(LEADER, 1);
     let (asked, ended) = ordered(&mut rig, 1, probe, ResultCode::NOT_RUNNING);
