@@ -117,7 +117,7 @@ impl RuntimeConfig {
         if self.tick_ms == 0 || self.heartbeat_ticks == 0 {
             return wrong("tick and heartbeat must be longer than nothing".into());
         }
-        if self.election_ticks <= 2 * self.heartbeat_ticks {
+        if self.election_ticks <= self.heartbeat_ticks.saturating_mul(2) {
             return wrong(format!(
                 "an election after {} ticks with a heartbeat each {}: one lost heartbeat would \
                  start it; use at least three times the heartbeat",

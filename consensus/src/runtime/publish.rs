@@ -51,11 +51,11 @@ impl Driver {
 
     /// The group counts ticks; people have clocks.
     fn note_missing(&mut self, position: &Position) {
-        let tick_ns = self.config.tick_ms * 1_000_000;
+        let tick_ns = self.config.tick_ms.saturating_mul(1_000_000);
         let known = std::mem::take(&mut self.missing);
         let since = |(id, heard): (NodeId, u64)| {
             let same = known.get(&id).filter(|(tick, _)| *tick == heard);
-            let ago = (position.ticks - heard) * tick_ns;
+            let ago = (position.ticks - heard).saturating_mul(tick_ns);
             let since = same.map_or_else(|| now_ns().saturating_sub(ago), |(_, since)| *since);
             (id, (heard, since))
         };

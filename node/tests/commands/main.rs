@@ -30,6 +30,7 @@ mod resources;
 mod rights;
 mod simulate;
 mod slow_actions;
+mod timers;
 mod users;
 mod verify;
 mod version;

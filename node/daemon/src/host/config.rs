@@ -272,7 +272,7 @@ impl Config {
                 return Some(format!("address {address} is used twice"));
             }
         }
-        if tick_ms == 0 || heartbeat_ms < tick_ms || election_ms < 3 * heartbeat_ms {
+        if tick_ms == 0 || heartbeat_ms < tick_ms || election_ms / 3 < heartbeat_ms {
             return Some(format!(
                 "`timers` do not fit: tick_ms {tick_ms} ≤ heartbeat_ms {heartbeat_ms}, and \
                  election_ms {election_ms} at least three times heartbeat_ms"

@@ -101,7 +101,8 @@ pub fn patience_ms(work: &Work, cluster_delay_ms: u64) -> u64 {
         }
         Work::Operate(operation) if operation.timeout_ms == 0 => u64::MAX / 2,
         Work::Operate(operation) => {
-            operation.timeout_ms + operation.start_delay_ms + cluster_delay_ms
+            let own_ms = operation.timeout_ms.saturating_add(operation.start_delay_ms);
+            own_ms.saturating_add(cluster_delay_ms)
         }
         _ => cluster_delay_ms,
     }

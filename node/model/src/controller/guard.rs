@@ -43,7 +43,7 @@ const SECOND_MS: u64 = 1_000;
 
 /// The minimum timeout of a watchdog whose controller starts an election after `election_ms` without a leader.
 pub(super) fn shortest_timeout_ms(election_ms: u64) -> u64 {
-    election_ms.saturating_mul(ELECTIONS).next_multiple_of(SECOND_MS)
+    election_ms.saturating_mul(ELECTIONS).div_ceil(SECOND_MS).saturating_mul(SECOND_MS)
 }
 
 impl Controller {

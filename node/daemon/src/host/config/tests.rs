@@ -61,6 +61,7 @@ fn each_mistake_is_named_with_its_place_and_the_right_code() {
         (format!("api = \"0.0.0.0:1\"\n{GOOD}"), "127.0.0.1"),
         (format!("page_key = \"key\"\n{GOOD}"), "page_certificate"),
         (format!("{GOOD}[timers]\nelection_ms = 10\n"), "election_ms"),
+        (format!("{GOOD}[timers]\nheartbeat_ms = {}\n", u64::MAX), "three times heartbeat_ms"),
         (format!("{GOOD}[timers]\nstop_ms = \"9s\"\n"), "milliseconds, without quotes: 9000"),
         (GOOD.replace("id = 1", "id = \"1\""), "Write a number, without quotes."),
         (GOOD.replace("[[controllers]]", "[[controllers"), "line 5"),

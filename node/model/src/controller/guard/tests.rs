@@ -125,6 +125,11 @@ fn an_election_is_no_reason_for_a_reset() {
 }
 
 #[test]
+fn no_device_outlasts_an_election_that_never_begins() {
+    assert!(!Guard::new("n2", u64::MAX).armed(60_000, 60_000, 0));
+}
+
+#[test]
 fn nothing_is_armed_where_nobody_counts_on_it() {
     for wait in ["0", "never"] {
         let mut rig = rig(wait);

@@ -73,7 +73,7 @@ impl Fence {
         }
         if matches!(action, "off" | "reboot") {
             let (base_ms, max_ms) = device.delay_ms(target);
-            let delay_ms = base_ms + delay_ms + random_below(max_ms - base_ms);
+            let delay_ms = delay_ms.saturating_add(base_ms + random_below(max_ms - base_ms));
             tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         }
         let mut outcome = self.switch(operation, action, target, run).await;
