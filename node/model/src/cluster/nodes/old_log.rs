@@ -11,12 +11,15 @@ use bincode::{Decode, Encode};
 use super::Nodes;
 use crate::cluster::cib::Cib;
 use crate::cluster::levels::feature::Feature;
+use crate::orders::OrderKey;
 
 /// From level 7 on: what says whether the log is old, and which absences are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::cluster) struct LogAge {
     /// Whether a controller has gone on by force since the last plan.
     is_forced: bool,
+    /// The last plan before the latest take-over by force.
+    forced_after: u64,
     /// The nodes that have joined, or were confirmed to be off, since the last plan. Each such event makes a plan due.
     sightings: BTreeMap<String, Sighting>,
     /// The nodes that count as lost, although their last known tenures have ended.
@@ -49,8 +52,13 @@ impl LogAge {
             && !self.sightings.contains_key(node)
     }
 
-    pub(in crate::cluster) fn note_force(&mut self) {
-        self.is_forced = true;
+    pub(in crate::cluster) fn note_force(&mut self, last_plan: u64) {
+        (self.is_forced, self.forced_after) = (true, last_plan);
+    }
+
+    /// Whether lost entries may have the result of this fencing, and then the return of its target.
+    pub(in crate::cluster) fn may_lack_return(&self, fencing: OrderKey) -> bool {
+        fencing.transition <= self.forced_after
     }
 
     /// Lets an absent node count as lost. Returns whether that is new.

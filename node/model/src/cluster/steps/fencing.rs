@@ -22,7 +22,7 @@ pub(in crate::cluster) struct EndedFencing<'a> {
     pub(in crate::cluster) action: &'a GraphAction,
     pub(in crate::cluster) outcome: &'a Outcome,
     pub(in crate::cluster) succeeded: bool,
-    /// Whether its target has begun another tenure since the plan, or may have its storage back.
+    /// Whether its target may have begun another tenure since the plan, or may have its storage back.
     pub(in crate::cluster) is_late: bool,
 }
 
@@ -51,7 +51,8 @@ impl Cluster {
             || self.cib.has_claims()
                 && succeeded
                 && is_switching_off(action)
-                && may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason);
+                && (self.nodes.log_age.may_lack_return(order)
+                    || may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason));
         if succeeded
             && !is_late
             && let Err(NotFenced::Parked(services)) =

@@ -15,7 +15,7 @@ impl Cluster {
         if !self.cib.has(Feature::DoubtsOldLogs) {
             return Err(Refusal::Superseded);
         }
-        self.nodes.log_age.note_force();
+        self.nodes.log_age.note_force(self.plans.planned);
         self.interrupt(&format!("{node} has gone on by force"), news);
         Ok(())
     }

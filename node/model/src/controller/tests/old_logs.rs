@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::cluster::command::NodeNews;
+use crate::cluster::life::Phase;
+use crate::controller::testing::loops::{runs_on, upgraded};
 
 /// Longer than a starting cluster waits for a node, in milliseconds.
 const JOIN_WAIT_MS: u64 = 22_000;
@@ -103,4 +105,42 @@ fn a_take_over_by_force_ends_the_trust_without_a_boot() {
     sim.commit(Command::Life { node: "n2".into(), news: NodeNews::WentOnByForce });
     sim.run(JOIN_WAIT_MS);
     assert!(has_tried_fencing(&sim));
+}
+
+/// Lost entries may have the return of its target.
+#[test]
+fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
+    let cib = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
+        <primitive id="power" class="stonith" type="fence_x"/>
+        <primitive id="db" class="ocf" provider="p" type="T"/></resources><constraints>
+        <rsc_location id="a" rsc="power" node="n1" score="100"/><rsc_location id="b" rsc="db" node="n2" score="100"/>
+        </constraints></configuration><status/></cib>"#;
+    for is_after_next_plan in [false, true] {
+        let mut sim = upgraded(cib);
+        sim.play_but("");
+        sim.disconnect(|_, node| node == "n2");
+        sim.pass_time(5_000);
+        let (fencer, order) = sim.fencing_of("n2").expect("a fencing");
+        sim.disconnect(|_, node| node == fencer);
+        sim.end(&fencer, &order, 0);
+
+        let plan = sim.leading().cluster().planned();
+        sim.commit(Command::Life { node: "n3".into(), news: NodeNews::WentOnByForce });
+        if is_after_next_plan {
+            sim.pass_time(5_000);
+        }
+        assert_eq!(sim.leading().cluster().planned() - plan, u64::from(is_after_next_plan));
+        (0..3).for_each(|controller| sim.connect(controller, &fencer));
+        let cluster = sim.leading().cluster();
+        assert!(cluster.fencings().iter().any(|it| it.target == "n2" && it.succeeded));
+        let phase = &cluster.life("n2").unwrap().phase;
+        assert_eq!(*phase, Phase::Lost, "after the next plan: {is_after_next_plan}");
+
+        for _ in 0..10 {
+            sim.play_but("");
+            sim.pass_time(1_000);
+        }
+        assert!(!sim.leading().cluster().may_run_services("n2"));
+        assert!(runs_on(&sim, "db").iter().any(|node| node != "n2"));
+    }
 }
