@@ -21,6 +21,9 @@ use crate::routes::should_leave;
 use crate::tls::{self, member_name};
 use crate::types::NodeId;
 
+/// Linux refuses a longer `TCP_USER_TIMEOUT`.
+const MAX_USER_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
+
 /// Keeps a connection to a peer, until it is aborted.
 pub(super) async fn dial(shared: Arc<Shared>, peer: NodeId, queue: Arc<Queue>) {
     let mut random = Random::new(shared.config.seed ^ peer.wrapping_mul(0x9e37_79b9_7f4a_7c15));
@@ -178,7 +181,8 @@ async fn connect(
     stream.set_nodelay(true)?;
     // Else the system goes on trying, less and less often, to reach a machine that lost its power;
     // and does not notice for minutes that it is back. `silence` takes this over.
-    SockRef::from(&stream).set_tcp_user_timeout(Some(shared.config.silence))?;
+    let silence = shared.config.silence.min(MAX_USER_TIMEOUT);
+    SockRef::from(&stream).set_tcp_user_timeout(Some(silence))?;
     let credentials = &shared.config.credentials;
     let mut stream = credentials.connect(stream, &member_name(peer), tls::PEERS).await?;
     let process = introduce(&mut stream, shared, peer).await?;

@@ -65,3 +65,11 @@ fn a_heartbeat_of_more_ticks_than_raft_counts_is_refused() {
     machines.start("n1");
     assert_eq!(machines.exit_code("n1"), Some(78), "{}", machines.log("n1"));
 }
+
+#[test]
+fn controllers_connect_with_the_longest_silence() {
+    let mut machines =
+        prepare(&["n1", "n2"], &Timers { silence_ms: u64::MAX, ..Timers::default() });
+    machines.start_all();
+    machines.until_db_runs_on(&["n2"]);
+}
