@@ -389,6 +389,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "has_unanswered_attribute",
     ),
     (
+        "A migration may bring a service to a node that is down, if the ledger has its claim. Rule 1 still counts it.",
+        Limit,
+        "check/lives.rs",
+        "arrivals_on",
+    ),
+    (
+        "The wait for a fencing begins again with each process of its target, so a fencing loop passes that check.",
+        Gap,
+        "check/advice.rs",
+        "process_to_fence",
+    ),
+    (
         "Below level 7, a recovery may wait without a reason.",
         OlderVersion,
         "check/waits.rs",
