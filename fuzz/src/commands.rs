@@ -288,7 +288,9 @@ impl AnyCommand {
     pub fn command(&self, state: &Cluster) -> Command {
         match self {
             AnyCommand::Lead { controller, term } => {
-                Command::Lead { controller: (controller % 4).into(), term: (*term).into() }
+                // The highest terms leap, like those of a take-over by force.
+                let term = u64::from(*term) << if *term >= 224 { 20 } else { 0 };
+                Command::Lead { controller: (controller % 4).into(), term }
             }
             AnyCommand::Configure { expected, cib } => Command::ReplaceConfig {
                 expected: expected
@@ -528,7 +530,6 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
                 Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
             NodeNews::Ahead { tenant, progress, services }
         }
-        _ if kind >= 224 => NodeNews::WentOnByForce,
         _ if kind >= 192 => NodeNews::Unseen { process },
         _ if kind >= 128 => NodeNews::Differs { process, services },
         _ => NodeNews::ConfirmedDown { process },

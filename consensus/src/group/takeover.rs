@@ -497,7 +497,7 @@ impl Group {
 const TERMS: u64 = 256;
 
 /// The rounds that a forced take-over skips. The missing members may have reached later terms without this member, and
-/// their clients refuse a leader of an earlier term.
+/// their clients refuse a leader of an earlier term. An application recognises the force by this leap.
 const FORCED_ROUNDS: u64 = 4_096;
 
 impl Attempt {

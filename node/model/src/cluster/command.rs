@@ -317,8 +317,6 @@ pub enum NodeNews {
         process: u64,
         services: Services,
     },
-    /// The node's controller has taken over by force, so the log may lack entries.
-    WentOnByForce,
     /// The log may be old, and the node has not joined in time. It had last joined with this process.
     Unseen {
         process: u64,
@@ -389,9 +387,7 @@ impl Command {
             Self::Rollout { .. } => Feature::RollsOut.since(),
             Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
             Self::Life { news: NodeNews::Differs { .. }, .. } => Feature::KeepsClaims.since(),
-            Self::Life { news: NodeNews::WentOnByForce | NodeNews::Unseen { .. }, .. } => {
-                Feature::DoubtsOldLogs.since()
-            }
+            Self::Life { news: NodeNews::Unseen { .. }, .. } => Feature::DoubtsOldLogs.since(),
             Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
             Self::Overtake { .. } => Feature::Overtakes.since(),
             Self::Rotation { .. } => Feature::RotatesAuthority.since(),

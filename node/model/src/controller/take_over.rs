@@ -19,7 +19,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
-use crate::cluster::command::{Command, ControllerId, NodeNews};
+use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::levels::versions::OLDEST_RUNNING;
 use crate::cluster::plans::action::{self, is_on, parameter};
@@ -394,10 +394,6 @@ impl Controller {
             return;
         };
         let own = self.own_node.as_deref().unwrap_or_default();
-        let forced = Command::Life { node: own.to_owned(), news: NodeNews::WentOnByForce };
-        if lost.take_over.said.is_forced(now) && self.cluster.versions().permit(&forced).is_ok() {
-            self.switched_off.push(forced);
-        }
         for target in targets.iter_mut().filter(|target| target.order.is_none()) {
             self.switched_off.extend(target.ended(own, CONFIRMED));
         }

@@ -63,6 +63,20 @@ fn long_a_service_that_a_lost_plan_has_started_is_stopped_before_it_starts_elsew
 }
 
 #[test]
+fn the_cluster_waits_for_a_node_that_may_have_returned_in_lost_entries() {
+    let mut setup = Setup::new(&["n1", "n2", "n3", "w1"], "n1");
+    setup.timers.join_wait_ms = u64::from(u32::MAX);
+    let mut machines = Machines::running(&setup);
+    stop(&mut machines, "w1");
+    machines.until_node("w1", |node| !node.online);
+    stop(&mut machines, "n1");
+    lose_n2_and_n3(&mut machines);
+    machines.start("n1");
+    machines.until("lockstep cluster take-over --force");
+    machines.until("lockstep status | grep 'The cluster waits for w1'");
+}
+
+#[test]
 fn a_service_that_a_lost_plan_has_stopped_starts_again() {
     let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3", "w1"], "w1"));
     machines.until_db_runs_on(&["w1"]);

@@ -146,10 +146,8 @@ impl Nodes {
                 later.for_each(|rename| rename.apply_to(&mut spared.services));
             }
             NodeNews::Misnumbered { report, .. } => self.translate_report(node, report),
-            NodeNews::ConfirmedDown { .. }
-            | NodeNews::Located { .. }
-            | NodeNews::WentOnByForce
-            | NodeNews::Unseen { .. } => {}
+            NodeNews::ConfirmedDown { .. } | NodeNews::Located { .. } | NodeNews::Unseen { .. } => {
+            }
         }
     }
 }

@@ -54,7 +54,6 @@ impl Cluster {
             NodeNews::Differs { process, services } => {
                 self.probe_differences(&node, process, &services, news)
             }
-            NodeNews::WentOnByForce => self.note_force(&node, news),
             NodeNews::Unseen { process } => self.doubt_absence(&node, process, news),
         }
     }
@@ -66,6 +65,7 @@ impl Cluster {
     ) -> Result<(), Refusal> {
         match command {
             Command::Lead { controller, term } => {
+                self.detect_force(term, news);
                 self.leadership = Some(Leadership { controller, term });
                 let root = self.cib.root();
                 self.cib.xml.set_attr(root, "have-quorum", "1");

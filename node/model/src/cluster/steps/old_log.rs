@@ -5,19 +5,17 @@ use crate::cluster::levels::feature::Feature;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
 
+/// A take-over by force skips about twice this number of terms, and any other at most 512.
+const FORCED_LEAP: u64 = 1 << 19;
+
 impl Cluster {
-    /// Applies [`NodeNews::WentOnByForce`](crate::cluster::command::NodeNews::WentOnByForce).
-    pub(in crate::cluster) fn note_force(
-        &mut self,
-        node: &str,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        if !self.cib.has(Feature::DoubtsOldLogs) {
-            return Err(Refusal::Superseded);
+    /// Recognises a take-over by force by the term of a new leader. Unlike a proposal, that term survives a restart.
+    pub(in crate::cluster) fn detect_force(&mut self, term: u64, news: &mut Vec<What>) {
+        let leap = self.leadership.map_or(0, |last| term.saturating_sub(last.term));
+        if leap >= FORCED_LEAP && self.cib.has(Feature::DoubtsOldLogs) {
+            self.nodes.log_age.note_force(self.plans.planned);
+            self.interrupt("a controller has gone on by force", news);
         }
-        self.nodes.log_age.note_force(self.plans.planned);
-        self.interrupt(&format!("{node} has gone on by force"), news);
-        Ok(())
     }
 
     /// Applies [`NodeNews::Unseen`](crate::cluster::command::NodeNews::Unseen). The life stays as it is, because that

@@ -1,7 +1,6 @@
 //! Nodes that have left, according to a log that may be old.
 
 use super::*;
-use crate::cluster::command::NodeNews;
 use crate::cluster::life::Phase;
 use crate::controller::testing::loops::{runs_on, upgraded};
 
@@ -37,6 +36,12 @@ fn reboot(sim: &mut Sim, machines: &[usize]) {
     sim.cut_power(machines);
     machines.iter().for_each(|at| sim.boot_machine(*at));
     sim.run(2_000);
+}
+
+/// The log only shows a take-over by force as a leap of the term.
+fn go_on_by_force(sim: &mut Sim) {
+    sim.term += 1 << 20;
+    sim.elect(sim.leader.unwrap());
 }
 
 fn has_tried_fencing(sim: &Sim) -> bool {
@@ -102,7 +107,7 @@ fn an_absent_node_is_fenced_even_if_it_is_removed_or_unlisted_during_the_wait() 
 #[test]
 fn a_take_over_by_force_ends_the_trust_without_a_boot() {
     let mut sim = without_n3("");
-    sim.commit(Command::Life { node: "n2".into(), news: NodeNews::WentOnByForce });
+    go_on_by_force(&mut sim);
     sim.run(JOIN_WAIT_MS);
     assert!(has_tried_fencing(&sim));
 }
@@ -125,7 +130,7 @@ fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
         sim.end(&fencer, &order, 0);
 
         let plan = sim.leading().cluster().planned();
-        sim.commit(Command::Life { node: "n3".into(), news: NodeNews::WentOnByForce });
+        go_on_by_force(&mut sim);
         if is_after_next_plan {
             sim.pass_time(5_000);
         }
