@@ -652,7 +652,7 @@ impl Controller {
             let now_ms = now.monotonic_ms;
             leading.applied(&command, self.settings.id, self.term, now_ms);
             if let Command::Report { node, report, .. } = &command {
-                if accepted {
+                if accepted && !self.cluster.is_other_order(node, report) {
                     cause = leading.ended(report);
                 }
                 self.acknowledge(node, out);

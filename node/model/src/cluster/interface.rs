@@ -31,8 +31,8 @@ use super::plans::transition::Transition;
 use super::status::{self, base_name, fencing_request};
 use super::steps::expiry::next_expiry;
 use super::{Cluster, Leadership};
-use crate::orders::OrderKey;
 use crate::orders::tenure::{Progress, Services};
+use crate::orders::{OrderKey, Report};
 use crate::sbd::Announcement;
 
 impl Cluster {
@@ -402,6 +402,10 @@ impl Cluster {
     /// Why a node has to stay in the configuration; `None` if no service can be running there.
     pub fn obstacle_to_removal(&self, node: &str) -> Option<Obstacle> {
         self.occupancy().obstacle_to_removal(node)
+    }
+
+    pub(crate) fn is_other_order(&self, node: &str, report: &Report) -> bool {
+        self.plans.is_other_order(&self.cib, node, report)
     }
 
     pub(crate) fn is_going_round(&self) -> bool {

@@ -19,7 +19,9 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Rewriter;
 use lockstep_engine::time::Timestamp;
 
-use self::action::{interval_ms, is_on, is_start, is_switching_off, is_unfencing, meta, resource};
+use self::action::{
+    interval_ms, is_on, is_start, is_switching_off, is_unfencing, may_be_result_of, meta, resource,
+};
 use self::agreement::Agreement;
 use self::history::{Endings, History, Record};
 use self::kind::{Kind, Then};
@@ -166,6 +168,16 @@ impl Plans {
         self.history.add_record(successor, |plan| is_routine(&self.endings, plan));
         self.endings.keep_saved(&self.history);
         self.previous = self.transition.take();
+    }
+
+    /// Whether a node's report has the key of another order. A log that has lost plans uses their numbers again, if no
+    /// connected executor knows them.
+    pub(super) fn is_other_order(&self, cib: &Cib, node: &str, report: &Report) -> bool {
+        let mut plans = self.transition.iter().chain(&self.previous);
+        let action = plans.find_map(|plan| Some(plan.action(plan.find(report.key)?)));
+        cib.has_claims()
+            && !report.repeated
+            && action.is_some_and(|action| !may_be_result_of(action, node, report))
     }
 
     /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,

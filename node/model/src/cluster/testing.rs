@@ -18,7 +18,7 @@ use super::plans::policy::{ActionResult, Digest, Planned, Policy};
 use super::plans::transition::Transition;
 use super::{Cluster, Refusal, digest_of, status};
 use crate::orders::tenure::{Services, Tenant, Tenure};
-use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
+use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode, Status};
 
 pub const CIB: &str = r#"<cib validate-with="pacemaker-4.0" epoch="7" admin_epoch="2"><configuration>
     <crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
@@ -274,6 +274,11 @@ impl Rig {
         if let Some(action) = self.cluster().transition().and_then(|it| it.action_of(report.key)) {
             report.resource = instance(action).unwrap_or_default().to_owned();
             (report.task, report.interval_ms) = (action.task.clone(), interval_ms(action));
+        }
+        let plans = &self.cluster().plans;
+        let mut saved = plans.transition.iter().chain(&plans.previous);
+        if saved.any(|plan| plan.action_of(report.key).is_some_and(|it| it.task == "stonith")) {
+            report.task = FENCE.into();
         }
         self.apply(Command::Report { node: node.into(), journal, report })
     }

@@ -5,7 +5,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeR
 use lockstep_engine::parse::Document;
 
 use crate::cluster::status::{self, failures};
-use crate::orders::AgentName;
+use crate::orders::{AgentName, FENCE, Report};
 
 /// Whether an action only changes this state, without an agent.
 pub fn is_own(action: &GraphAction) -> bool {
@@ -186,6 +186,15 @@ pub fn is_switching_off(action: &GraphAction) -> bool {
 /// Whether an action gives a node its access back.
 pub(crate) fn is_unfencing(action: &GraphAction) -> bool {
     action.to_task() == Task::Fence && !is_switching_off(action)
+}
+
+/// Whether a node's report can be the result of an action. Any node may carry out a fencing.
+pub(super) fn may_be_result_of(action: &GraphAction, node: &str, report: &Report) -> bool {
+    if action.to_task() != Task::Fence {
+        return is_on(action, node);
+    }
+    let is_meant = |target| is_switching_off(action) && is_on(action, target);
+    report.task == FENCE && report.target().is_none_or(is_meant)
 }
 
 pub(super) fn is_start(action: &GraphAction) -> bool {

@@ -95,9 +95,12 @@ impl Cluster {
         Ok(())
     }
 
-    fn apply_report(&mut self, node: &str, report: Report, news: &mut Vec<What>) {
+    fn apply_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
         if report.is_of_rename() {
             return self.nodes.confirm_rename(node, report.key);
+        }
+        if self.is_other_order(node, &report) {
+            report.key = OrderKey::unplanned(report.key.transition, [0; 4]);
         }
         let is_contested =
             self.claims.follow_report(&self.cib, &self.plans, &self.nodes, node, &report);

@@ -1,8 +1,11 @@
 //! Nodes that have left, according to a log that may be old.
 
 use super::*;
+use crate::cluster::command::Lifetime;
 use crate::cluster::life::Phase;
+use crate::cluster::testing::report;
 use crate::controller::testing::loops::{runs_on, upgraded};
+use crate::orders::Report;
 
 /// Longer than a starting cluster waits for a node, in milliseconds.
 const JOIN_WAIT_MS: u64 = 22_000;
@@ -112,20 +115,26 @@ fn a_take_over_by_force_ends_the_trust_without_a_boot() {
     assert!(has_tried_fencing(&sim));
 }
 
-/// Lost entries may have the return of its target.
-#[test]
-fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
+/// n2 is lost with `db`. Its fencing is under way: this is the executor, and the order.
+fn fencing_n2() -> (Sim, String, String) {
     let cib = r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/><resources>
         <primitive id="power" class="stonith" type="fence_x"/>
         <primitive id="db" class="ocf" provider="p" type="T"/></resources><constraints>
         <rsc_location id="a" rsc="power" node="n1" score="100"/><rsc_location id="b" rsc="db" node="n2" score="100"/>
         </constraints></configuration><status/></cib>"#;
+    let mut sim = upgraded(cib);
+    sim.play_but("");
+    sim.disconnect(|_, node| node == "n2");
+    sim.pass_time(5_000);
+    let (fencer, order) = sim.fencing_of("n2").expect("a fencing");
+    (sim, fencer, order)
+}
+
+/// Lost entries may have the return of its target.
+#[test]
+fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
     for is_after_next_plan in [false, true] {
-        let mut sim = upgraded(cib);
-        sim.play_but("");
-        sim.disconnect(|_, node| node == "n2");
-        sim.pass_time(5_000);
-        let (fencer, order) = sim.fencing_of("n2").expect("a fencing");
+        let (mut sim, fencer, order) = fencing_n2();
         sim.disconnect(|_, node| node == fencer);
         sim.end(&fencer, &order, 0);
 
@@ -148,4 +157,55 @@ fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
         assert!(!sim.leading().cluster().may_run_services("n2"));
         assert!(runs_on(&sim, "db").iter().any(|node| node != "n2"));
     }
+}
+
+/// Whether both the plan and its leader wait for the result of an order.
+fn is_awaited(sim: &Sim, order: &str) -> bool {
+    let (leader, plan) = (sim.leading(), sim.leading().cluster().transition().unwrap());
+    let mut keys = leader.leading.as_ref().unwrap().open_orders.iter().map(|(key, _)| *key);
+    let synapse = keys.find(|key| key.to_string() == order).and_then(|key| plan.find(key));
+    plan.open_actions().any(|(open, _)| Some(open) == synapse)
+}
+
+/// n3 reports a success for an order of a lost plan, whose number the present plan has again.
+fn report_lost_order(sim: &mut Sim, order: &str, task: &str, resource: &str) {
+    let (plan, action) = order.split_once(':').unwrap();
+    let record = &sim.leading().cluster().nodes()["n3"];
+    let key = (plan.parse().unwrap(), action.parse().unwrap());
+    let report = Report {
+        task: task.into(),
+        resource: resource.into(),
+        ..report(record.applied + 1, key, 0)
+    };
+    sim.commit(Command::Report { node: "n3".into(), journal: record.journal, report });
+}
+
+#[test]
+fn the_result_of_a_lost_order_does_not_end_a_fencing_with_the_same_key() {
+    for (task, resource) in [("fence", "switching off n1"), ("stop", "db")] {
+        let (mut sim, fencer, order) = fencing_n2();
+        report_lost_order(&mut sim, &order, task, resource);
+        sim.pass_time(1_000);
+        assert!(sim.leading().cluster().may_run_services("n2"), "{task}");
+        assert!(is_awaited(&sim, &order), "{task}");
+        sim.end(&fencer, &order, 0);
+        assert!(!sim.leading().cluster().may_run_services("n2"), "{task}");
+    }
+}
+
+#[test]
+fn the_result_of_a_lost_order_does_not_end_a_start_on_another_node() {
+    let (mut sim, fencer, order) = fencing_n2();
+    sim.commit(Command::SetAttribute {
+        node: "n3".into(),
+        name: "standby".into(),
+        value: Some("on".into()),
+        lifetime: Lifetime::Transient,
+    });
+    sim.end(&fencer, &order, 0);
+    sim.pass_time(1_000);
+    let (node, order, _) = sim.find_agent(|_, it| it.task == "start").expect("a start");
+    assert_eq!(node, "n1");
+    report_lost_order(&mut sim, &order, "start", "db");
+    assert!(is_awaited(&sim, &order));
 }
