@@ -7,6 +7,7 @@ use lockstep_node::cluster::command::{
     RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
 use lockstep_node::cluster::life::Spared;
+use lockstep_node::cluster::plans::action::is_switching_off;
 use lockstep_node::cluster::{Cluster, as_patch};
 use lockstep_node::executor::{OrderKey, Report};
 use lockstep_node::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
@@ -563,12 +564,17 @@ fn result_of(state: &Cluster, which: u8, result: &Answer) -> Command {
         return give_up(key, "its node is not there");
     };
     let resource = action.primitive.as_ref().map(|primitive| primitive.id.clone());
+    let (resource, task) = match action.task.as_str() {
+        "stonith" if is_switching_off(action) => (format!("switching off {node}"), "fence"),
+        "stonith" => (String::new(), "fence"),
+        task => (resource.unwrap_or_default(), task),
+    };
     let report = Report {
         sequence: record.applied + 1,
         key,
         repeated: false,
-        resource: resource.unwrap_or_default(),
-        task: action.task.clone(),
+        resource,
+        task: task.to_owned(),
         interval_ms: 0,
         outcome: result.outcome(),
     };

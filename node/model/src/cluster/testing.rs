@@ -13,7 +13,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, Entry, NodeNews, VERSION};
 use super::event::What;
-use super::plans::action::{instance, interval_ms};
+use super::plans::action::{instance, interval_ms, is_switching_off};
 use super::plans::policy::{ActionResult, Digest, Planned, Policy};
 use super::plans::transition::Transition;
 use super::{Cluster, Refusal, digest_of, status};
@@ -276,9 +276,13 @@ impl Rig {
             (report.task, report.interval_ms) = (action.task.clone(), interval_ms(action));
         }
         let plans = &self.cluster().plans;
-        let mut saved = plans.transition.iter().chain(&plans.previous);
-        if saved.any(|plan| plan.action_of(report.key).is_some_and(|it| it.task == "stonith")) {
+        let saved = plans.transition.iter().chain(&plans.previous);
+        let mut actions = saved.filter_map(|plan| plan.action_of(report.key));
+        if let Some(fencing) = actions.find(|action| action.task == "stonith") {
             report.task = FENCE.into();
+            if let Some(target) = fencing.node.as_ref().filter(|_| is_switching_off(fencing)) {
+                report.resource = format!("switching off {}", target.name);
+            }
         }
         self.apply(Command::Report { node: node.into(), journal, report })
     }

@@ -126,7 +126,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// The node that its order was to fence. Executors of earlier releases do not name it.
+    /// The node that its order was to fence. Executors before 0.1.5 do not name it.
     pub(crate) fn target(&self) -> Option<&str> {
         self.resource.strip_prefix(SWITCHING_OFF)
     }

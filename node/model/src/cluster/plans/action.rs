@@ -193,8 +193,8 @@ pub(super) fn may_be_result_of(action: &GraphAction, node: &str, report: &Report
     if action.to_task() != Task::Fence {
         return is_on(action, node);
     }
-    let is_meant = |target| is_switching_off(action) && is_on(action, target);
-    report.task == FENCE && report.target().is_none_or(is_meant)
+    let target = action.node.as_ref().filter(|_| is_switching_off(action));
+    report.task == FENCE && report.target() == target.map(|node| node.name.as_str())
 }
 
 pub(super) fn is_start(action: &GraphAction) -> bool {

@@ -101,6 +101,8 @@ impl Cluster {
         }
         if self.is_other_order(node, &report) {
             report.key = OrderKey::unplanned(report.key.transition, [0; 4]);
+            // Its executor would answer the present order with this report.
+            self.interrupt(&format!("{node} has followed plans that are lost"), news);
         }
         let is_contested =
             self.claims.follow_report(&self.cib, &self.plans, &self.nodes, node, &report);

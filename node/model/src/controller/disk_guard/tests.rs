@@ -215,7 +215,8 @@ fn a_result_counts_only_while_its_plan_waits_for_it() {
     for plans in [1, 2] {
         let mut machine = Machine::watching(1);
         (0..plans).for_each(|_| machine.plan());
-        let report = Report { task: FENCE.into(), ..report(1, (1, 1), 0) };
+        let resource = "switching off n2".into();
+        let report = Report { task: FENCE.into(), resource, ..report(1, (1, 1), 0) };
         machine.apply(Command::Report { node: "n1".into(), journal: 1, report });
         assert_eq!(machine.controller.cluster().nodes()["n2"].online, plans == 2);
     }

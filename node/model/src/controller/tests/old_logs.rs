@@ -182,10 +182,12 @@ fn report_lost_order(sim: &mut Sim, order: &str, task: &str, resource: &str) {
 
 #[test]
 fn the_result_of_a_lost_order_does_not_end_a_fencing_with_the_same_key() {
-    for (task, resource) in [("fence", "switching off n1"), ("stop", "db")] {
+    for (task, resource) in [("fence", "switching off n1"), ("fence", "power"), ("stop", "db")] {
         let (mut sim, fencer, order) = fencing_n2();
+        let plan = sim.leading().cluster().planned();
         report_lost_order(&mut sim, &order, task, resource);
         sim.pass_time(1_000);
+        assert!(sim.leading().cluster().planned() > plan, "{task}");
         assert!(sim.leading().cluster().may_run_services("n2"), "{task}");
         assert!(is_awaited(&sim, &order), "{task}");
         sim.end(&fencer, &order, 0);
