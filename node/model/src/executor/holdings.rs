@@ -109,16 +109,20 @@ impl Holdings {
         let Work::Operate(operation) = &order.work else {
             return;
         };
-        let Some(sent) = Remains::sent_for(operation).filter(|_| !self.holds(&operation.resource))
-        else {
+        let Some(Remains { agent, mut parameters, .. }) = Remains::sent_for(operation) else {
             return;
         };
+        parameters.retain(|(name, _)| is_own(name));
+        if let Some(Holding { order, report, .. }) = self.held.get_mut(&operation.resource) {
+            if let Work::Operate(held) = &mut order.work
+                && has_missed_arrival(held, &report.outcome)
+            {
+                hand_over(held, agent, parameters);
+            }
+            return;
+        }
         let mut arrived = operation.clone();
-        hand_over(
-            &mut arrived,
-            sent.agent,
-            sent.parameters.into_iter().filter(|(name, _)| is_own(name)).collect(),
-        );
+        hand_over(&mut arrived, agent, parameters);
         // The sequence number follows when the order ends.
         let report = Report {
             sequence: 0,
@@ -169,11 +173,10 @@ impl Holdings {
             return;
         }
         let is_known = self.held.contains_key(resource);
-        // The agent that finds it running need not have started it. One that fails to take over a migrated service
-        // may have been given other parameters than those with which it arrived.
-        let has_missed =
-            operation.task == "migrate_from" && report.outcome.code.effective() != ResultCode::OK;
-        if is_known && (operation.task == "monitor" || has_missed) {
+        // The agent that finds it running need not have started it.
+        if is_known
+            && (operation.task == "monitor" || has_missed_arrival(operation, &report.outcome))
+        {
             return;
         }
         self.held.insert(resource.to_owned(), this());
@@ -396,6 +399,11 @@ fn after(operation: &Operation, outcome: &Outcome) -> Option<bool> {
         "monitor" if operation.interval_ms == 0 && says_stopped(outcome) => Some(false),
         _ => None,
     }
+}
+
+/// An agent that fails to take over a migrated service may have other parameters than those with which it arrived.
+fn has_missed_arrival(operation: &Operation, outcome: &Outcome) -> bool {
+    operation.task == "migrate_from" && outcome.code.effective() != ResultCode::OK
 }
 
 fn says_impossible(outcome: &Outcome) -> bool {

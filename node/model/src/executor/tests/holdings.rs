@@ -285,6 +285,20 @@ fn a_migrated_resource_is_probed_and_stopped_by_the_agent_that_sent_it() {
 }
 
 #[test]
+fn a_resource_that_migrate_from_has_missed_is_probed_and_stopped_by_the_agent_that_sent_it() {
+    for (task, restarts) in [("monitor", false), ("stop", false), ("monitor", true), ("stop", true)]
+    {
+        let mut rig = Rig::led_by(LEADER, 1);
+        ordered(&mut rig, 1, by("Dummy", "migrate_from", 0), ResultCode::NOT_RUNNING);
+        if restarts {
+            rig.restart();
+            rig.tell(LEADER, ToExecutor::Lead { term: 1 });
+        }
+        assert_eq!(ordered(&mut rig, 2, after_migration(task), ResultCode::OK).0, "nginx");
+    }
+}
+
+#[test]
 fn a_failure_of_the_agent_that_sent_a_resource_is_no_proof_of_its_absence() {
     let probe = after_migration("monitor");
     let mut rig = Rig::led_by(LEADER, 1);

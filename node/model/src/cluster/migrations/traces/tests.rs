@@ -128,6 +128,19 @@ fn the_agent_of_a_migration_is_remembered_until_its_target_has_the_resource() {
     assert_eq!(rig.cluster.migrations.sent_as("n2", "vm"), None);
 }
 
+/// Only a probe asks with the parameters of the migration.
+#[test]
+fn the_agent_of_a_migration_outlasts_a_recurring_monitor_that_misses_the_resource() {
+    for (key, is_kept) in [("vm_monitor_0", false), ("vm_monitor_2000", true)] {
+        let mut rig = Rig::followed_by(graph(&[step(key, "n2", &[])]));
+        rig.ends("n1", 1, 0);
+        rig.ends("n2", 2, 7);
+        rig.plan();
+        rig.ends("n2", 1, 7);
+        assert_eq!(rig.cluster.migrations.sent_as("n2", "vm").is_some(), is_kept, "{key}");
+    }
+}
+
 #[test]
 fn the_agent_of_a_migration_outlasts_a_failure_and_the_history_of_its_source() {
     let mut failed = Rig::new();
