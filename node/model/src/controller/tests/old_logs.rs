@@ -162,7 +162,7 @@ fn a_fencing_from_before_a_take_over_by_force_does_not_count() {
 /// Whether both the plan and its leader wait for the result of an order.
 fn is_awaited(sim: &Sim, order: &str) -> bool {
     let (leader, plan) = (sim.leading(), sim.leading().cluster().transition().unwrap());
-    let mut keys = leader.leading.as_ref().unwrap().open_orders.iter().map(|(key, _)| *key);
+    let mut keys = leader.leading.as_ref().unwrap().open_orders.keys().copied();
     let synapse = keys.find(|key| key.to_string() == order).and_then(|key| plan.find(key));
     plan.open_actions().any(|(open, _)| Some(open) == synapse)
 }
