@@ -105,7 +105,12 @@ impl Plans {
 
     /// Whether the next plan could take an order along: the two latest plans know its action.
     pub(crate) fn can_carry(&self, order: OrderKey) -> bool {
-        self.transition.iter().chain(&self.previous).any(|plan| plan.find(order).is_some())
+        self.action_of(order).is_some()
+    }
+
+    /// The action of an order in the present plan, or in the one before.
+    pub(super) fn action_of(&self, order: OrderKey) -> Option<&GraphAction> {
+        self.transition.iter().chain(&self.previous).find_map(|plan| plan.action_of(order))
     }
 
     /// Counts the next plan, and returns the reason for it.
@@ -173,11 +178,9 @@ impl Plans {
     /// Whether a node's report has the key of another order. A log that has lost plans uses their numbers again, if no
     /// connected executor knows them.
     pub(super) fn is_other_order(&self, cib: &Cib, node: &str, report: &Report) -> bool {
-        let mut plans = self.transition.iter().chain(&self.previous);
-        let action = plans.find_map(|plan| Some(plan.action(plan.find(report.key)?)));
         cib.has_claims()
             && !report.repeated
-            && action.is_some_and(|action| !may_be_result_of(action, node, report))
+            && self.action_of(report.key).is_some_and(|it| !may_be_result_of(it, node, report))
     }
 
     /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,

@@ -275,10 +275,8 @@ impl Rig {
             report.resource = instance(action).unwrap_or_default().to_owned();
             (report.task, report.interval_ms) = (action.task.clone(), interval_ms(action));
         }
-        let plans = &self.cluster().plans;
-        let saved = plans.transition.iter().chain(&plans.previous);
-        let mut actions = saved.filter_map(|plan| plan.action_of(report.key));
-        if let Some(fencing) = actions.find(|action| action.task == "stonith") {
+        let saved = self.cluster().plans.action_of(report.key);
+        if let Some(fencing) = saved.filter(|action| action.task == "stonith") {
             report.task = FENCE.into();
             if let Some(target) = fencing.node.as_ref().filter(|_| is_switching_off(fencing)) {
                 report.resource = format!("switching off {}", target.name);
