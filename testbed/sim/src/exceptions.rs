@@ -395,12 +395,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "arrivals_on",
     ),
     (
-        "The wait for a fencing begins again with each process of its target, so a fencing loop passes that check.",
-        Gap,
-        "check/advice.rs",
-        "process_to_fence",
-    ),
-    (
         "Below level 7, a recovery may wait without a reason.",
         OlderVersion,
         "check/waits.rs",

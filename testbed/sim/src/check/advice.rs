@@ -22,12 +22,9 @@ const EFFECT_US: u64 = 10_000_000;
 #[derive(Debug, Default)]
 pub(super) struct AdviceChecks {
     /// The problems for which each controller advises to wait, each with the time by which it has to have ended.
-    waits: BTreeMap<MachineId, BTreeMap<Wait, u64>>,
+    waits: BTreeMap<MachineId, BTreeMap<String, u64>>,
     remedy: Option<Followed>,
 }
-
-/// The words for a wait. If it is for a fencing, also the process of that node: its next process needs another one.
-type Wait = (String, Option<u64>);
 
 /// A first remedy that says nothing of fencing.
 #[derive(Debug)]
@@ -60,23 +57,16 @@ impl World {
         let mut waits = BTreeMap::new();
         for problem in status.problems.iter().filter(|it| says_to_wait(it)) {
             let (subject, time_us) = read(&problem.text);
-            let wait = (subject.to_owned(), self.process_to_fence(machine, subject));
-            let until_us = earlier.remove(&wait).unwrap_or(self.now + time_us + GRACE_US);
+            let until_us = earlier.remove(subject).unwrap_or(self.now + time_us + GRACE_US);
             if self.now > until_us {
                 let what =
                     format!("controller {} advises in vain to wait: {}", machine + 1, problem.text);
                 self.violate(STATUS_RULE, what);
             }
-            waits.insert(wait, until_us);
+            waits.insert(subject.to_owned(), until_us);
         }
         self.summary.waits += earlier.len() as u64;
         self.checks.advice.waits.insert(machine, waits);
-    }
-
-    fn process_to_fence(&self, machine: MachineId, subject: &str) -> Option<u64> {
-        let (_, node) = subject.split_once("the fencing of ")?;
-        let cluster = self.machines[machine].controller.as_ref()?.core.cluster();
-        Some(cluster.life(node)?.tenant.process)
     }
 
     /// The cluster is at rest, perhaps between two samples. A later wait with the same words is a new one.
