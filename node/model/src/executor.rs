@@ -253,9 +253,11 @@ impl Executor {
         self.connections.insert(connection);
     }
 
-    /// Whether an order has started or found a resource here, and neither a stop nor a boot has ended it.
+    /// Whether an order has started or found a resource here, and neither a stop nor a boot has ended it. An executor that stops
+    /// the services from before a fencing also counts those that may have been migrated here.
     pub fn may_run(&self, resource: &str) -> bool {
         self.holdings.runs(resource)
+            || self.clearing.is_some() && self.expected().contains_key(resource)
     }
 
     /// Whether the end of this process would interrupt an order that does more than look at a service.

@@ -5,6 +5,7 @@ pub mod duplicates;
 pub(super) mod inquiries;
 pub mod marks;
 pub(super) mod senders;
+pub(crate) mod strays;
 pub(super) mod survivors;
 pub(crate) mod traces;
 
@@ -24,6 +25,7 @@ use super::plans::Plans;
 #[derive(Default)]
 pub(crate) struct Migrations {
     pub(super) arrivals: Arrivals,
+    pub(super) strays: Arrivals,
     pub(super) senders: Senders,
     pub(super) inquiries: Inquiries,
 }

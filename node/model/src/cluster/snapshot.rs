@@ -103,7 +103,7 @@ struct Additions {
 type OfLevel6 =
     (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
 
-type OfLevel7 = (Ledger, LogAge, Messages, Renames);
+type OfLevel7 = (Ledger, LogAge, Messages, Renames, Arrivals);
 
 /// The actions that the latest plan and the one before it have taken along.
 type Carrying = [Vec<Carried>; 2];
@@ -304,7 +304,7 @@ impl Cluster {
             remote: _,
             machines: _,
         } = nodes;
-        let Migrations { arrivals, senders, inquiries } = migrations;
+        let Migrations { arrivals, strays, senders, inquiries } = migrations;
         let Fencing { failures, history: fencings, loops, request_results } = fencing;
         let Claims { ledger, backlog: _ } = claims;
         let saved = |transition: &Transition| SavedTransition {
@@ -353,7 +353,8 @@ impl Cluster {
             latest_services.clone(),
             ticket_holders.clone(),
         );
-        let of_level_7 = (ledger.clone(), log_age.clone(), messages.clone(), renames.clone());
+        let of_level_7 =
+            (ledger.clone(), log_age.clone(), messages.clone(), renames.clone(), strays.clone());
         let parts = (snapshot, earlier.clone(), additions, of_level_6, of_level_7);
         Frozen { layout: versions.layout(), parts }
     }
@@ -364,8 +365,13 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (snapshot, earlier, additions, of_level_6, (ledger, log_age, messages, renames)) =
-            decode(bytes)?;
+        let (
+            snapshot,
+            earlier,
+            additions,
+            of_level_6,
+            (ledger, log_age, messages, renames, strays),
+        ) = decode(bytes)?;
         let (
             lives,
             [carried, carried_before],
@@ -411,7 +417,7 @@ impl Cluster {
                 renames,
                 ..Nodes::default()
             },
-            migrations: Migrations { arrivals, senders, inquiries },
+            migrations: Migrations { arrivals, strays, senders, inquiries },
             fencing: Fencing {
                 failures: snapshot.fencing_failures,
                 history: snapshot.fencings,

@@ -10,6 +10,7 @@ mod migrations;
 pub(super) mod planning;
 mod promotions;
 mod renames;
+mod strays;
 
 use std::collections::BTreeMap;
 
@@ -19,6 +20,7 @@ use self::arrivals::Arrivals;
 use self::greetings::Greeting;
 use self::migrations::{Expectation, Migrations};
 use self::planning::Proposed;
+use self::strays::ToldStrays;
 use super::connections::Pending;
 use super::delays::Delays;
 use super::fencing::resets::Reset;
@@ -137,6 +139,7 @@ pub(super) struct Leading {
     pub(super) former_relatives: FormerRelatives,
     pub(super) cures: Cures,
     pub(super) arrivals: Arrivals,
+    told_strays: ToldStrays,
     /// Since when the next plan has been waiting for a node that is about to join.
     awaits_return_ms: Option<u64>,
     migrations: Migrations,
@@ -212,6 +215,7 @@ impl Leading {
             former_relatives: FormerRelatives::default(),
             cures: Cures::default(),
             arrivals: Arrivals::default(),
+            told_strays: ToldStrays::default(),
             awaits_return_ms: None,
             migrations: Migrations::default(),
             delays: Delays::default(),

@@ -411,7 +411,7 @@ fn says_impossible(outcome: &Outcome) -> bool {
         || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
 }
 
-fn says_stopped(outcome: &Outcome) -> bool {
+pub(super) fn says_stopped(outcome: &Outcome) -> bool {
     const STOPPED: [ResultCode; 2] = [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED];
     STOPPED.contains(&outcome.code)
         || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::holdings::says_stopped;
 use super::{Effects, Executor, KnownOrder};
 use crate::orders::tenure::{
     Dismissal, End, Progress, Reaction, Services, SignOff, Tenant, Tenure,
@@ -57,7 +58,7 @@ impl HeldConfirmation {
 /// The state of an executor that stops the services of a dismissed tenure.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Clearing {
-    /// The order for the latest stop.
+    /// The order for the latest stop or probe.
     last: Option<OrderKey>,
     /// The services that have failed to stop in this round.
     failed: BTreeSet<String>,
@@ -268,18 +269,7 @@ impl Executor {
         let Some(mut clearing) = self.clearing.take_if(|_| !is_busy()) else {
             return;
         };
-        if let Some(KnownOrder::Done(report)) = clearing.last.and_then(|key| self.ledger.get(&key))
-        {
-            let resource = report.resource.clone();
-            if report.outcome.code.effective() == ResultCode::OK {
-                clearing.is_worth_repeating = !clearing.failed.is_empty();
-                let mut expected = self.expected();
-                expected.remove(&resource);
-                self.set_expected(expected);
-            } else {
-                clearing.failed.insert(resource);
-            }
-        }
+        let to_probe = self.note_last_result(&mut clearing);
         if clearing.is_worth_repeating && self.next_stop(&clearing.failed).is_none() {
             clearing = Clearing { reaction: clearing.reaction, ..Clearing::default() };
         }
@@ -296,9 +286,35 @@ impl Executor {
             && clearing.demoted.insert(next.resource.clone());
         if demotes {
             "demote".clone_into(&mut next.task);
+        } else if to_probe.as_ref() == Some(&next.resource) {
+            "monitor".clone_into(&mut next.task);
         }
         self.clearing = Some(Clearing { last: (!demotes).then_some(key), ..clearing });
-        self.begin_order(now_ms, Order { key, work: Work::Operate(next) }, out);
+        let order = self.with_arrival(Order { key, work: Work::Operate(next) });
+        self.begin_order(now_ms, order, out);
+    }
+
+    /// Takes in the result of the latest stop or probe. Returns a service that has failed to stop, but may never have
+    /// arrived. `VirtualDomain` fails like that while libvirt does not run.
+    fn note_last_result(&mut self, clearing: &mut Clearing) -> Option<String> {
+        let KnownOrder::Done(report) = self.ledger.get(&clearing.last?)? else { return None };
+        let (resource, was_probe) = (report.resource.clone(), report.task == "monitor");
+        let is_gone = if was_probe {
+            says_stopped(&report.outcome)
+        } else {
+            report.outcome.code.effective() == ResultCode::OK
+        };
+        if is_gone {
+            clearing.is_worth_repeating = !clearing.failed.is_empty();
+            let mut expected = self.expected();
+            expected.remove(&resource);
+            self.set_expected(expected);
+        } else if was_probe || self.holdings.runs(&resource) {
+            clearing.failed.insert(resource);
+        } else {
+            return Some(resource);
+        }
+        None
     }
 
     fn next_stop(&self, failed: &BTreeSet<String>) -> Option<Operation> {

@@ -2,6 +2,7 @@
 # A service that outlives Lockstep. It runs while the machine's folder has a file RESOURCE.runs, which holds its role.
 # The parameter `file` takes the place of RESOURCE.
 # Files named stop-hangs and stop-fails in that folder change what a stop does, and probe-fails what a probe does.
+# A migration from that machine waits while migration-hangs is there.
 machine=${0%/ocf/resource.d/*}
 name=${OCF_RESKEY_file:-${OCF_RESOURCE_INSTANCE%:*}}
 state=$machine/$name.runs
@@ -27,6 +28,11 @@ stop)
     record stop
     while [ -e "$machine/stop-hangs" ]; do sleep 0.05; done
     [ ! -e "$machine/stop-fails" ] && rm -f "$state"
+    ;;
+migrate_to)
+    record migrate
+    while [ -e "$machine/migration-hangs" ]; do sleep 0.05; done
+    mv "$state" "$machine/../$OCF_RESKEY_CRM_meta_migrate_target"
     ;;
 promote | demote)
     record "$1"

@@ -1,6 +1,6 @@
 //! Machines that keep running although they are fenced.
 
-use crate::harness::machines::{DB, Machines, Setup, device, pair};
+use crate::harness::machines::{DB, Machines, Setup, device, pair, read};
 
 /// A cluster whose device only takes a node's storage.
 pub(super) fn with_storage_fencing(db_on: &str) -> Machines {
@@ -31,6 +31,32 @@ fn a_machine_that_is_fenced_without_its_executor_does_not_return_with_its_servic
     machines.start("n3");
     machines.wait_until("the node is unfenced", || !machines.is_fenced("n3"));
     assert_eq!(machines.calls(), "start db on n1\nstop db on n3 while fenced\n");
+}
+
+#[test]
+fn a_service_that_was_migrated_to_a_fenced_machine_after_its_boot_is_stopped_before_the_unfencing()
+{
+    let mut machines = with_storage_fencing("n1");
+    machines.until_db_runs_on(&["n1"]);
+    machines.ok("lockstep resource update db --option allow-migrate=true");
+    machines.ok("touch n1/migration-hangs; lockstep constraint location db w1 --score 20");
+    machines.until("grep 'migrate db on n1' calls");
+    machines.kill("w1");
+    machines.wait_until("the target is fenced", || machines.is_fenced("w1"));
+    // All processes of a test share one boot, so the file has to name an earlier one.
+    let path = machines.path("w1/executor/tenure.json");
+    let mut tenancy: serde_json::Value = serde_json::from_str(&read(&path)).unwrap();
+    tenancy["tenure"]["boot"] = 1.into();
+    std::fs::write(path, tenancy.to_string()).unwrap();
+
+    machines.ok("lockstep resource update db --option resource-stickiness=100");
+    machines.ok(": >calls; rm n1/migration-hangs");
+    machines.until("grep 'start db on n1' calls");
+    machines.until_db_runs_on(&["n1", "w1"]);
+    machines.ok(": >calls");
+    machines.start("w1");
+    machines.wait_until("the node is unfenced", || !machines.is_fenced("w1"));
+    assert_eq!(machines.calls(), "stop db on w1 while fenced\n");
 }
 
 #[test]

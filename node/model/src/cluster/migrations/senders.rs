@@ -5,7 +5,7 @@
 //! only as it was sent. Then the target refuses to run it a second time.
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,7 +90,7 @@ impl Migrations {
         has_any_survivor(cib, nodes, resource) || self.may_be_sent(resource)
     }
 
-    /// Forgets the arrivals on a node that was switched off, unless they may still happen.
+    /// Forgets the arrivals on a fenced node, unless they may still happen.
     pub(in crate::cluster) fn forget_arrivals(&mut self, cib: &Cib, nodes: &Nodes, node: &str) {
         let mut arrivals = std::mem::take(&mut self.arrivals);
         arrivals.retain(|(target, resource), _| {

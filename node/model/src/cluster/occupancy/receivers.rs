@@ -10,6 +10,7 @@ use lockstep_engine::graph::GraphAction;
 
 use super::Occupancy;
 use crate::cluster::plans::action::{destination, fencing, is_on, is_switching_off, resource};
+use crate::orders::tenure::Services;
 
 impl<'c> Occupancy<'c> {
     /// The fenced node that may have received a resource of which this action would run another instance.
@@ -32,6 +33,11 @@ impl<'c> Occupancy<'c> {
 
     pub(in crate::cluster) fn arrivals_on(self, node: &'c str) -> impl Iterator<Item = &'c str> {
         self.ledger.arrivals_on(node).filter(move |_| self.nodes.may_be_on(self.cib, node))
+    }
+
+    /// The [strays](crate::cluster::migrations::strays) that a node has to stop before it joins.
+    pub(crate) fn strays_on(self, node: &str) -> Services {
+        self.migrations.strays_on(self.ledger, self.nodes, node)
     }
 
     /// Whether a node that is down or fenced has to stay in the configuration, because a resource may reach it.

@@ -44,6 +44,8 @@ impl Cluster {
     ) -> Result<(), NotFenced> {
         let proof =
             report.map_or(Proof::Operator, |report| proof_of(&self.cib, &self.plans, node, report));
+        let may_stay_on =
+            matches!(proof, Proof::Access | Proof::Unknown) || self.nodes.is_cut_off(node);
         let phase = match self.live(node, &Event::Fenced { target, proof }) {
             Ok((_, life)) => life.phase,
             Err(_) if !self.nodes.lives.contains_key(node) => Phase::Fenced,
@@ -51,6 +53,9 @@ impl Cluster {
             Err(_) => return Err(NotFenced::Late),
         };
         self.nodes.log_age.trust(node);
+        if may_stay_on {
+            self.migrations.keep_strays(&self.claims.ledger, node);
+        }
         let report = report.filter(|_| proof != Proof::Watchdog);
         self.claims.follow_fencing(
             &self.cib,

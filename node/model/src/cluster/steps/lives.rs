@@ -107,6 +107,7 @@ impl Cluster {
     fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
         self.fencing.count_restart(&self.cib, &self.plans, node);
         self.reset_tickets_of(node);
+        self.migrations.forget_strays(node);
         self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news);
         let locks = locks_on(&self.cib, node);
         let mut kept = Vec::from_iter(self.nodes.remote_names().cloned());

@@ -52,6 +52,7 @@ impl Cluster {
         // First, because the plan gives up its actions on a node by that node's record.
         self.interrupt(&format!("node {node} was removed"), news);
         self.claims.forget_claims_of(&self.plans, &self.nodes, node);
+        self.migrations.forget_strays(node);
         self.nodes.records.remove(node);
         self.nodes.lives.remove(node);
         self.nodes.log_age.trust(node);

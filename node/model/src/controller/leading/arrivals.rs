@@ -79,6 +79,37 @@ impl Leading {
         self.arrivals.stages.insert(node.to_owned(), stage);
         self.open_orders.retain(|_, order| order.node != node);
     }
+
+    /// Whether the life of its node refuses an executor. If so, it waits, and is told what it can do.
+    fn refuses(
+        &mut self,
+        now: Moment,
+        cluster: &Cluster,
+        peer: &Peer,
+        term: u64,
+        out: &mut Vec<Effect>,
+    ) -> bool {
+        let node = &peer.executor.node;
+        let strays = self.follow_strays(cluster, peer);
+        let has_services =
+            !strays.is_empty() || self.services_of(node).is_some_and(|all| !all.is_empty());
+        let Some(refusal) = cluster.occupancy().refusal_of(node, peer.tenant(), has_services)
+        else {
+            return false;
+        };
+        if !matches!(self.arrivals.stages.get(node), Some(Stage::Refused { .. })) {
+            self.keep_waiting(node, Stage::Refused { since_ms: now.monotonic_ms });
+        }
+        let reasons = dismissal(cluster, peer, refusal, self.services_of(node));
+        if !reasons.is_empty() && self.dismisses(node) {
+            if refusal == Refusal::HasServices && !strays.is_empty() {
+                out.push(tell(peer.connection, ToExecutor::Expect { term, services: strays }));
+            }
+            let dismiss = |why| tell(peer.connection, ToExecutor::Dismiss { term, why });
+            out.extend(reasons.into_iter().map(dismiss));
+        }
+        true
+    }
 }
 
 impl Controller {
@@ -87,29 +118,18 @@ impl Controller {
         let Some(leading) = &mut self.leading else {
             return;
         };
+        leading.told_strays.forget_joined(&self.cluster);
         for (node, peer) in &self.peers {
             let has_joined = knows(&self.cluster, &peer.executor);
             let stage = leading.arrivals.stages.get(node).copied();
-            let has_services = leading.services_of(node).is_some_and(|all| !all.is_empty());
             // Only its own journal tells a fenced machine which services it has to stop.
             let is_unfit = has_outlived_fencing(&self.cluster, peer)
                 && leading
                     .nodes
                     .get(node)
                     .is_none_or(|it| it.services.is_none() || it.has_forgotten);
-            if !has_joined
-                && !is_unfit
-                && let Some(refusal) =
-                    self.cluster.occupancy().refusal_of(node, peer.tenant(), has_services)
+            if !has_joined && !is_unfit && leading.refuses(now, &self.cluster, peer, self.term, out)
             {
-                if !matches!(stage, Some(Stage::Refused { .. })) {
-                    leading.keep_waiting(node, Stage::Refused { since_ms: now.monotonic_ms });
-                }
-                let reasons = dismissal(&self.cluster, peer, refusal, leading.services_of(node));
-                if !reasons.is_empty() && leading.dismisses(node) {
-                    let dismiss = |why| ToExecutor::Dismiss { term: self.term, why };
-                    out.extend(reasons.into_iter().map(|why| tell(peer.connection, dismiss(why))));
-                }
                 continue;
             }
             let mut fencers = self.late_effects.fencers(node, now);

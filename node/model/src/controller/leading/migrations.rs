@@ -19,7 +19,7 @@ use crate::orders::tenure::Services;
 /// What an executor knows about migrations to its node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Expectation {
-    stored: Services,
+    pub(super) stored: Services,
     /// What it was told since, without an answer so far.
     told: Option<Services>,
 }

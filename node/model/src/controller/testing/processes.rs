@@ -14,7 +14,8 @@ impl Sim {
 
     /// Restarts an executor that has named its tenure, without a boot of its machine.
     pub fn restart_executor(&mut self, node: &str, incarnation: u64) {
-        self.start_in_boot(node, incarnation, 0);
+        let boot = self.nodes[node].executor.tenancy().map_or(0, |it| it.tenure.boot);
+        self.start_in_boot(node, incarnation, boot);
     }
 
     fn start_in_boot(&mut self, node: &str, incarnation: u64, boot: u64) {

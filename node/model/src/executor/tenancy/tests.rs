@@ -129,6 +129,21 @@ fn a_migration_that_the_last_plan_has_left_alone_is_known_in_the_next_tenure() {
 }
 
 #[test]
+fn a_service_that_is_only_expected_counts_as_running_once_it_has_to_be_stopped() {
+    let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
+    let agent = AgentName { class: "ocf".into(), provider: None, kind: "vm".into() };
+    let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
+    for (message, may_run) in [
+        (ToExecutor::Lead { term: 1 }, false),
+        (ToExecutor::Expect { term: 1, services: [("vm".into(), sent)].into() }, false),
+        (ToExecutor::Dismiss { term: 1, why: Dismissal::StopServices }, true),
+    ] {
+        executor.step(0, Input::Message { from, message });
+        assert_eq!(executor.may_run("vm"), may_run);
+    }
+}
+
+#[test]
 fn an_instance_from_before_a_fencing_is_demoted_and_then_stopped_in_any_case() {
     let (mut executor, from) = (start(1, None, HERE), ConnectionId(1));
     let agent = AgentName { class: "ocf".into(), provider: None, kind: "db".into() };

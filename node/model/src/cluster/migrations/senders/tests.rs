@@ -5,12 +5,12 @@ use crate::controller::testing::Sim;
 use crate::controller::testing::loops::{fencings, runs_on, upgraded};
 use crate::orders::Outcome;
 
-const STORAGE: &str =
+pub(in crate::cluster::migrations) const STORAGE: &str =
     r#"<primitive id="device" class="stonith" type="fence_scsi">HOSTS UNFENCES</primitive>"#;
-const POWER: &str =
+pub(in crate::cluster::migrations) const POWER: &str =
     r#"<primitive id="device" class="stonith" type="fence_ipmilan">HOSTS</primitive>"#;
 
-fn cib(device: &str, preferred: &str) -> String {
+pub(in crate::cluster::migrations) fn cib(device: &str, preferred: &str) -> String {
     let set = |kind: &str, name: &str, value: &str| {
         format!(
             r#"<{kind} id="{kind}"><nvpair id="{name}" name="{name}" value="{value}"/></{kind}>"#
@@ -31,9 +31,10 @@ fn cib(device: &str, preferred: &str) -> String {
 }
 
 /// n2 is sending the guest to n3.
-fn migrating(device: &str) -> Sim {
+pub(in crate::cluster::migrations) fn migrating(device: &str) -> Sim {
     let mut sim = upgraded(&cib(device, "n2"));
     sim.name_tenure("n2");
+    sim.name_tenure("n3");
     sim.play_but("");
     sim.configure_as(&cib(device, "n3"));
     sim.play_but("migrate_to vm");
