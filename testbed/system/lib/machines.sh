@@ -98,6 +98,8 @@ boot_machines() {
         echo "$machine" >"$root/etc/hostname"
         { echo '127.0.0.1 localhost'; printf '%s\n' "${machines[@]}" | sed -E 's/^n(.*)/10.77.0.\1 &/'; } >"$root/etc/hosts"
         rm -f "$root/etc/machine-id"
+        # They take dpkg's lock at a random time of day.
+        systemctl --quiet --root "$root" mask apt-daily.timer apt-daily-upgrade.timer
         prepare "$machine" "$root"
         boot "$machine"
     done
