@@ -7,7 +7,7 @@ use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
 use lockstep_model::cluster::rollout::{Rollout, Stage};
 
 use super::super::excuses::Excuse;
-use super::super::world::{MachineId, Part, Phase, World, note};
+use super::super::world::{MachineId, Part, Phase, Process, World, note};
 use super::RunbookEvent;
 
 const RULE: &str = "6 (it converges)";
@@ -17,8 +17,8 @@ const LOOK_US: u64 = 1_000_000;
 
 #[derive(Default)]
 pub(super) struct Rolling {
-    /// The version at which a restart has last stopped a machine.
-    chore: u64,
+    /// The executor that has last stopped its machine for a restart, and the version of that chore.
+    chore: Option<(Process, u64)>,
     /// The version before the last restart. That one comes after the faults, and has to finish.
     before_last: Option<u64>,
 }
@@ -102,13 +102,15 @@ impl World {
     fn do_chore(&mut self, rollout: &Rollout) -> Option<RolloutStep> {
         let node = &rollout.turn.as_ref()?.node;
         let machine = self.machine_of(node).filter(|at| self.machines[*at].executor.is_some())?;
-        let present = self.process(machine, Part::Executor).life.to_string();
+        let executor = self.process(machine, Part::Executor);
+        let present = executor.life.to_string();
         match Chore::of(rollout, node)?.stage {
             Stage::Restarting { life } if life != present => return Some(RolloutStep::Rejoin),
             Stage::Restarting { .. } => {}
             _ => return Some(RolloutStep::Restart { life: present }),
         }
-        if std::mem::replace(&mut self.rolling()?.chore, rollout.version) == rollout.version {
+        let chore = (executor, rollout.version);
+        if self.rolling()?.chore.replace(chore) == Some(chore) {
             return None;
         }
         if self.machines[machine].controller.is_some() && self.members().contains(&machine) {

@@ -25,16 +25,26 @@ const MAX_REASON: usize = 300;
 
 /// Never ends.
 pub(super) async fn do_chores(relay: Relay, mut demands: watch::Receiver<Demand>) {
-    let mut done = 0;
-    while demands.changed().await.is_ok() {
-        let chore = demands.borrow_and_update().chore.clone();
-        let Some(chore) = chore.filter(|chore| chore.version > done) else { continue };
-        done = chore.version;
+    let mut seen = None;
+    while let Some(chore) = next_chore(&mut demands, &mut seen).await {
         // A controller that is reading its log passes through the states of earlier rollouts.
-        if report(&relay, done, None).await {
+        if report(&relay, chore.version, None).await {
             let step =
                 carry_out(&chore).await.unwrap_or_else(|why| Some(RolloutStep::Stop { why }));
-            report(&relay, done, step).await;
+            report(&relay, chore.version, step).await;
+        }
+    }
+}
+
+/// Waits for another chore than the one last seen. Its version may be lower, because a log can lose entries.
+async fn next_chore(
+    demands: &mut watch::Receiver<Demand>,
+    seen: &mut Option<Chore>,
+) -> Option<Chore> {
+    loop {
+        *seen = demands.wait_for(|demand| demand.chore != *seen).await.ok()?.chore.clone();
+        if seen.is_some() {
+            return seen.clone();
         }
     }
 }
@@ -132,6 +142,21 @@ mod tests {
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_chore_is_taken_once_even_if_its_version_is_lower() {
+        let chore =
+            |version| Some(Chore { version, job: RolloutJob::default(), stage: Stage::Preparing });
+        let (sender, mut demands) = watch::channel(Demand::default());
+        let mut seen = None;
+        for version in [9, 3] {
+            sender.send_modify(|demand| demand.chore = chore(version));
+            assert_eq!(next_chore(&mut demands, &mut seen).await, chore(version));
+        }
+        sender.send_modify(|demand| demand.has_report = true);
+        drop(sender);
+        assert_eq!(next_chore(&mut demands, &mut seen).await, None);
+    }
 
     #[tokio::test]
     async fn the_failure_of_a_hook_has_no_password() {
