@@ -15,6 +15,7 @@ use lockstep_consensus::random::Random;
 use lockstep_model::cluster::command::{Cleanup, Command};
 use lockstep_model::controller::{ByHand, CONFIRMATION_MS, Input};
 
+use super::bugs::Bug;
 use super::members::{FEWEST, Membership};
 use super::scenario::Scenario;
 use super::script::Source;
@@ -63,11 +64,13 @@ const AFTER_LOSSES: &[Runbook] = &[
 const OUTDATED_SURVIVOR: Runbook =
     ("go on by force with a controller that was off", World::lose_survivor_first);
 
+const RESTORE: Runbook = ("restore a backup", World::stop_and_restore);
+
 /// Runbooks that change the files of stopped machines. A seed has all of them or none.
 const WHILE_STOPPED: &[Runbook] = &[
     ("give all machines new addresses", World::move_cluster),
     ("give a machine a new address", World::move_some_node),
-    ("restore a backup", World::stop_and_restore),
+    RESTORE,
 ];
 
 /// Runbooks whose steps follow from the status. A seed that has them takes them in half of its turns.
@@ -139,7 +142,7 @@ pub(super) enum RunbookEvent {
 
 impl Runbooks {
     /// Chooses the runbooks of a seed, and makes room for them in its scenario.
-    pub(super) fn new(seed: u64, scenario: &mut Scenario) -> Self {
+    pub(super) fn new(seed: u64, bug: Option<Bug>, scenario: &mut Scenario) -> Self {
         let mut random = Random::new(seed ^ 0x0b00_c5ed);
         let mut chosen: Vec<_> = RUNBOOKS.iter().filter(|_| random.per_mille(500)).collect();
         if Random::new(seed ^ 0x0bad_1b5e).per_mille(350) {
@@ -155,6 +158,12 @@ impl Runbooks {
             chosen.resize(2 * chosen.len(), &IN_PLACE);
         } else if Random::new(seed ^ 0x0b75_7a75).per_mille(200) {
             chosen.extend(BY_STATUS.iter().cycle().take(chosen.len()));
+        }
+        // These planted bugs only do harm in one runbook.
+        match bug {
+            Some(Bug::IgnoreBackup) => chosen = vec![&RESTORE],
+            Some(Bug::TrustOldLog) => chosen = vec![&OLD_DISKS],
+            _ => {}
         }
         scenario.trouble_us += LONGER_US;
         scenario.fault_us *= 3;

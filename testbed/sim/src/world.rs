@@ -204,7 +204,7 @@ impl World {
             None => Variant::of(simulation, setup, &mut scenario, &mut choices),
         };
         let has_runbooks = setup.operator == Operator::Runbooks;
-        let runbooks = has_runbooks.then(|| Runbooks::new(seed, &mut scenario));
+        let runbooks = has_runbooks.then(|| Runbooks::new(seed, simulation.bug, &mut scenario));
         scenario.trouble_us = choices.setting("trouble_us", scenario.trouble_us);
         let twins = (variant == Some(Variant::Twins)).then(|| Twins::of(&scenario));
         let mut outline = Outline {
