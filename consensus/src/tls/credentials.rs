@@ -29,6 +29,7 @@ struct Configs {
 }
 
 /// The one provider of cryptography: named, because there may be others in a process.
+#[expect(deprecated, reason = "it lacks only post-quantum key exchange")]
 pub(super) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }

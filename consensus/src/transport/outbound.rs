@@ -30,7 +30,7 @@ pub(super) async fn dial(shared: Arc<Shared>, peer: NodeId, queue: Arc<Queue>) {
     loop {
         let (stream, there, address) = tokio::select! {
             called = call(&shared, peer, &queue, &mut random) => called,
-            never = way_back::send_all(&shared, peer, &queue) => match never {},
+            never = way_back::send_all(&shared, peer, &queue) => never,
         };
         if queue.is_connected() {
             sender::close(&shared, peer, &queue).await;

@@ -3,7 +3,6 @@
 //! A firewall that closes a member's port still lets its connections out. Without this way, that member would be heard
 //! and hear nothing. One of two would then fence the other.
 
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 
@@ -53,7 +52,7 @@ impl WayBack {
 
 /// Sends a peer's queue over each connection on which the peer is heard from now on. The connections of a machine
 /// that has lost its power stay open for some time, too.
-pub(super) async fn send_all(shared: &Shared, peer: NodeId, queue: &Queue) -> Infallible {
+pub(super) async fn send_all(shared: &Shared, peer: NodeId, queue: &Queue) -> ! {
     loop {
         let offered = queue.next_offer().await;
         tokio::time::sleep(times::CALL_BACK).await;

@@ -76,6 +76,9 @@ mod world;
 #[cfg(test)]
 mod tests;
 
+// Cargo.toml says why these two are dependencies.
+use {lzma_rust2 as _, tracing_subscriber as _};
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

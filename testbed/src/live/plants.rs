@@ -128,7 +128,6 @@ pub fn here() -> Option<Bug> {
 }
 
 /// Runs `lockstep` on a host of the testbed, with the bug that is planted there.
-#[must_use]
 pub fn main() -> ExitCode {
     let Some(bug) = here() else {
         return cli::main();

@@ -251,7 +251,7 @@ struct Counts(Vec<usize>);
 
 impl Counts {
     fn new(len: usize) -> Self {
-        Self((0..=len).map(|at| at & at.wrapping_neg()).collect())
+        Self((0..=len).map(usize::isolate_lowest_one).collect())
     }
 
     fn before(&self, at: usize) -> usize {
@@ -268,7 +268,7 @@ impl Counts {
         let mut at = at + 1;
         while at < self.0.len() {
             self.0[at] -= 1;
-            at += at & at.wrapping_neg();
+            at += at.isolate_lowest_one();
         }
     }
 }

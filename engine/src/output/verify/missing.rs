@@ -107,7 +107,7 @@ fn capacities(cib: &Document, cluster: &Cluster) -> Vec<Diagnostic> {
     let mut needs = pairs.filter_map(|pair| {
         let [name, amount] = cib.attrs_of(pair, [names::NAME, names::VALUE]);
         let is_need = !cib.is(owner(cib, pair)?, names::NODE) && value::integer(amount?)? > 0;
-        Some((pair, name?)).filter(|_| is_need)
+        is_need.then_some((pair, name?))
     });
     if cluster.config.options.placement_strategy == PlacementStrategy::Default {
         // Only a notice: some agents set the utilization by themselves.

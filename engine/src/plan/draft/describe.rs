@@ -127,7 +127,7 @@ impl Descriptions {
 
 /// Agent and operations of a primitive, if its descriptions depend on nothing else. Nvpair sets in
 /// operations can have rules.
-fn written_operations(resource: &Resource) -> Option<(&Agent, SmallVec<[&[Attribute]; 4]>)> {
+fn written_operations(resource: &Resource) -> Option<(&Agent, SmallVec<&[Attribute], 4>)> {
     let attributes = resource.operations.iter().map(|operation| {
         let has_sets =
             [&operation.meta, &operation.parameters].iter().any(|sets| !sets.levels.is_empty());

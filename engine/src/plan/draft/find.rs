@@ -28,7 +28,7 @@ struct OfResource {
 }
 
 /// A short list of ids that is stored in place.
-type Few = SmallVec<[ActionId; 4]>;
+type Few = SmallVec<ActionId, 4>;
 
 /// Actions with the same key.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ struct Group {
     /// In order of creation.
     actions: Few,
     /// Sorted by node. There is at most one action per node, because requests reuse it.
-    on_node: SmallVec<[(NodeId, ActionId); 2]>,
+    on_node: SmallVec<(NodeId, ActionId), 2>,
     /// The action that has no node yet.
     without_node: Option<ActionId>,
 }

@@ -52,7 +52,7 @@ pub struct ActionMeta(Option<Arc<Values>>);
 #[derive(Clone, Debug, Default)]
 struct Values {
     /// The operation's layer, and usually at most one more, for probes.
-    layers: SmallVec<[Arc<MetaLayer>; 2]>,
+    layers: SmallVec<Arc<MetaLayer>, 2>,
     /// Own values, sorted by name.
     own: Vec<(Text, Text)>,
 }

@@ -475,6 +475,7 @@ impl AttributeList {
     }
 
     /// Removes and returns all attributes, sorted by name.
+    #[expect(clippy::drain_collect, reason = "the buffer keeps its capacity for the next action")]
     fn take(&mut self) -> Vec<(String, String)> {
         self.0.drain(..).collect()
     }

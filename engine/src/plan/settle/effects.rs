@@ -1,6 +1,6 @@
 //! Decides what one effect of a link changes in the verdicts of two actions.
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::sides::Side;
 use super::{Changed, Settler, Verdicts};
@@ -32,7 +32,7 @@ pub(super) enum Decision {
     ThenIsReal,
 }
 
-type Decisions = SmallVec<[Decision; 3]>;
+type Decisions = SmallVec<Decision, 3>;
 
 /// Decides about a stop that another action follows: the restart of the same resource, or the stop
 /// of an earlier member of its group. `recovers`: the stop belongs to a restart, and is needed even
@@ -134,26 +134,28 @@ impl Settler<'_> {
     fn decide(&self, link_effect: LinkEffect) -> Decisions {
         let (first, then) = (self.action(link_effect.first), self.action(link_effect.then));
         match link_effect.effect {
-            Effects::FIRST_IMPLIES_THEN => smallvec![Decision::Then(Became::Required)],
+            Effects::FIRST_IMPLIES_THEN => Decisions::from([Decision::Then(Became::Required)]),
             Effects::INTERMEDIATE_STOP => self.decide_intermediate_stop(first, then),
             Effects::THEN_IMPLIES_FIRST
                 if !then.optional && !then.migratable && link_effect.side.migratable =>
             {
-                smallvec![Decision::First(Became::Unmigrateable)]
+                Decisions::from([Decision::First(Became::Unmigrateable)])
             }
             Effects::PROMOTED_THEN_IMPLIES_FIRST if !then.optional && self.is_promoted(then) => {
-                smallvec![Decision::First(Became::Required)]
+                Decisions::from([Decision::First(Became::Required)])
             }
-            Effects::UNRUNNABLE_FIRST_BLOCKS if then.runnable => {
-                smallvec![Decision::Then(Became::Unrunnable), Decision::Then(Became::Unmigrateable)]
-            }
+            Effects::UNRUNNABLE_FIRST_BLOCKS if then.runnable => Decisions::from([
+                Decision::Then(Became::Unrunnable),
+                Decision::Then(Became::Unmigrateable),
+            ]),
             Effects::UNMIGRATABLE_THEN_BLOCKS => unmigratable_then_blocks(Verdicts::of(then)),
             Effects::FIRST_ELSE_THEN => {
-                smallvec![Decision::Then(Became::Unmigrateable), Decision::ThenIsReal]
+                Decisions::from([Decision::Then(Became::Unmigrateable), Decision::ThenIsReal])
             }
-            Effects::ASYMMETRIC if self.has_work(then) => {
-                smallvec![Decision::Then(Became::Required), Decision::Then(Became::Unrunnable)]
-            }
+            Effects::ASYMMETRIC if self.has_work(then) => Decisions::from([
+                Decision::Then(Became::Required),
+                Decision::Then(Became::Unrunnable),
+            ]),
             _ => Decisions::new(),
         }
     }

@@ -90,9 +90,8 @@ impl Digest {
         }
         text.push_str("/>\n");
         let mut digits = [0; 32];
-        for (pair, byte) in digits.chunks_exact_mut(2).zip(Md5::digest(text)) {
-            pair[0] = hexadecimal(byte >> 4);
-            pair[1] = hexadecimal(byte & 0xf);
+        for (pair, byte) in digits.as_chunks_mut().0.iter_mut().zip(Md5::digest(text)) {
+            *pair = [hexadecimal(byte >> 4), hexadecimal(byte & 0xf)];
         }
         Digest(digits)
     }

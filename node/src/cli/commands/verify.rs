@@ -139,7 +139,7 @@ fn check(args: &Args, verbosity: u8) -> Result<Checked, Failure> {
     if args.accepts_older_names {
         result.accept_older_names();
     }
-    let name = Some(name.as_str()).filter(|_| !args.plain);
+    let name = (!args.plain).then_some(name.as_str());
     let mut lines = messages(&result, name, verbosity);
     if result.is_fine() {
         return Ok(Checked { lines, exit: Ok(()) });

@@ -25,7 +25,7 @@ pub(crate) fn table(rows: &[Vec<String>]) -> String {
 /// The same. The last column is wrapped at `width`.
 pub(crate) fn table_within(rows: &[Vec<String>], width: Option<usize>) -> String {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING).add_rows(rows);
+    table.load_style(presets::NOTHING).add_rows(rows);
     let count = table.column_count();
     for (number, column) in (1..).zip(table.column_iter_mut()) {
         column.set_padding((0, 0));

@@ -53,7 +53,7 @@ impl Levers {
         let fields =
             [clock_ms, write_errno, sync_errno, slow_ms, tears.into(), lies.into(), late_ms];
         let mut page = [0; 56];
-        for (place, field) in page.chunks_exact_mut(8).zip(fields) {
+        for (place, field) in page.as_chunks_mut::<8>().0.iter_mut().zip(fields) {
             place.copy_from_slice(&field.to_ne_bytes());
         }
         page

@@ -199,7 +199,6 @@ fn locked(host: &Mutex<Host>) -> std::sync::MutexGuard<'_, Host> {
 }
 
 /// The fence agent: asks the switch for what standard input says.
-#[must_use]
 pub fn agent() -> ExitCode {
     let mut text = String::new();
     let _ = io::stdin().take(64 << 10).read_to_string(&mut text);

@@ -4,7 +4,6 @@
 //! opened that session, so the agent's descendants are looked at while it runs. A very short login can be missed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use lockstep_base::process::Process;
@@ -42,11 +41,7 @@ impl Default for Logins {
 
 impl Logins {
     /// Notes the sessions that the agent of a run opens.
-    pub(super) async fn follow(
-        &self,
-        resource: &str,
-        agent: impl Fn() -> Option<Process>,
-    ) -> Infallible {
+    pub(super) async fn follow(&self, resource: &str, agent: impl Fn() -> Option<Process>) -> ! {
         let (began, session_of) = (Instant::now(), self.session_of);
         loop {
             sleep((began.elapsed() / 200).clamp(LEAST_PAUSE, LONGEST_PAUSE)).await;

@@ -135,7 +135,7 @@ impl Runner {
                 force != Force::Never && operation.changes_state() && operation.task != "stop";
             tokio::select! {
                 outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
-                never = self.logins.follow(&resource, || agent.process()), if needs_logins => match never {},
+                never = self.logins.follow(&resource, || agent.process()), if needs_logins => never,
             }
         })
     }

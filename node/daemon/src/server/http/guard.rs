@@ -1,6 +1,5 @@
 //! The way of a request's command into the log, on which the rights of a restricted user are checked.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
@@ -31,9 +30,9 @@ pub(super) enum NotDone {
 }
 
 impl FromRequestParts<CoreHandle> for Guarded {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, Infallible> {
+    async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, !> {
         Ok(Self { core: core.clone(), restriction: parts.extensions.get().cloned() })
     }
 }

@@ -1,7 +1,5 @@
 //! A stream of events for programs that stay connected (server-sent events).
 
-use std::convert::Infallible;
-
 use axum::extract::{Extension, State};
 use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
@@ -50,7 +48,7 @@ fn happening(
     core: CoreHandle,
     reader: Option<Reader>,
     after: u64,
-) -> impl Stream<Item = Result<Event, Infallible>> {
+) -> impl Stream<Item = Result<Event, !>> {
     let start = (core.news(), core, reader, after);
     let pages = stream::unfold(start, async |(mut news, core, mut reader, after)| {
         news.wait_for(|index| *index > after).await.ok()?;

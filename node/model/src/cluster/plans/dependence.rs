@@ -180,8 +180,7 @@ impl<'a> Search<'a> {
             _ => return None,
         };
         let is_sized = self.relations.needs_capacity(self.relations.service_of(action)?);
-        Some((action.primitive.as_ref()?.id.as_str(), node))
-            .filter(|_| self.counts_capacity && is_sized)
+        (self.counts_capacity && is_sized).then_some((action.primitive.as_ref()?.id.as_str(), node))
     }
 
     /// Withholds all that depends on a carried action.

@@ -25,7 +25,7 @@ impl Cluster {
         }
         self.fencing.note_take_over(&self.cib, &node);
         self.announce_switch_off(&fencing, news);
-        let report = Some(&*fencing.detail).filter(|_| !fencing.is_confirmed_for_take_over());
+        let report = (!fencing.is_confirmed_for_take_over()).then_some(&*fencing.detail);
         let is_proved = self.fence(&node, Target::Process(incarnation), report, news).is_ok();
         self.record_switch_off(fencing, is_proved, news);
         Ok(())

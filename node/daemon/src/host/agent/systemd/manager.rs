@@ -5,7 +5,6 @@
 //! kept for all; when it ends the next question makes a new one.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -282,7 +281,7 @@ impl Manager {
         &self,
         unit: &str,
         on_state: impl Fn(&str, bool),
-    ) -> Result<Infallible, ManagerError> {
+    ) -> Result<!, ManagerError> {
         /// The interface, its changed properties, and those that have to be read again.
         type Changes = (String, BTreeMap<String, OwnedVariant>, Vec<String>);
         let path = self.load(unit).await?;

@@ -1,6 +1,5 @@
 //! Reports the progress of an outgoing migration, and cancels it on an operator's request.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -22,8 +21,8 @@ impl GuestRun {
         let mut is_cancelled = false;
         let outcome = tokio::select! {
             outcome = call => outcome,
-            never = self.show_progress(&guest.name) => match never {},
-            never = self.abort_on_request(order, &guest.name, &mut is_cancelled) => match never {},
+            never = self.show_progress(&guest.name) => never,
+            never = self.abort_on_request(order, &guest.name, &mut is_cancelled) => never,
         };
         if is_cancelled && outcome.code.effective() != ResultCode::OK {
             return Outcome { reason: "an operator has cancelled it".into(), ..outcome };
@@ -31,7 +30,7 @@ impl GuestRun {
         outcome
     }
 
-    async fn show_progress(&self, guest: &str) -> Infallible {
+    async fn show_progress(&self, guest: &str) -> ! {
         let note = Warning::new(&self.guests.warnings, &self.operation.resource, Topic::Migration);
         let to = self.operation.parameter("CRM_meta_migrate_target").unwrap_or_default();
         let (since, timeout_s) = (Clock::start().unix_s(), self.operation.timeout_ms / 1000);
@@ -43,15 +42,10 @@ impl GuestRun {
         }
     }
 
-    async fn abort_on_request(
-        &self,
-        order: &str,
-        guest: &str,
-        is_cancelled: &mut bool,
-    ) -> Infallible {
+    async fn abort_on_request(&self, order: &str, guest: &str, is_cancelled: &mut bool) -> ! {
         let mut demands = self.guests.demands.clone();
         if demands.wait_for(|demand| demand.cancelled.as_deref() == Some(order)).await.is_err() {
-            return std::future::pending().await;
+            std::future::pending::<!>().await;
         }
         // The agent may end before `virsh` has confirmed the abort.
         *is_cancelled = true;

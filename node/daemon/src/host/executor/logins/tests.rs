@@ -44,7 +44,7 @@ async fn a_stop_with_force_kills_the_sessions_that_the_agent_has_opened_and_no_o
             Command::new("sh").args(["-c", &script]).stdin(Stdio::piped()).spawn().unwrap();
         let (process, mut seen) = (Process::of(agent.id()), logins.sessions.subscribe());
         tokio::select! {
-            never = logins.follow(resource, || Some(process)) => match never {},
+            never = logins.follow(resource, || Some(process)) => never,
             _ = seen.changed() => {}
         }
         agent.wait().unwrap();

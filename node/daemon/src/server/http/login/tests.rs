@@ -59,6 +59,7 @@ impl Host {
         let mut roots = RootCertStore::empty();
         let der = CertificateDer::from_pem_slice(own.as_bytes()).expect("it is one");
         roots.add(der).expect("it is one");
+        #[expect(deprecated, reason = "the tests have only one provider")]
         let trusts = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
 
         let mut serving = JoinSet::new();
