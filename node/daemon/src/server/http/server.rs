@@ -241,10 +241,7 @@ pub async fn told(
 
 pub(super) async fn call(mut routes: Router, request: Request) -> Answer {
     // The router is always ready, and never fails.
-    let response = match routes.call(request).await {
-        Ok(response) => response,
-        Err(never) => match never {},
-    };
+    let Ok(response) = routes.call(request).await;
     let code = response.status().as_u16();
     match axum::body::to_bytes(response.into_body(), MAX_PASSED_ON).await {
         Ok(bytes) => Answer { code, body: bytes.to_vec() },
