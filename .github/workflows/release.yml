@@ -14,7 +14,7 @@ jobs:
     container: rust:1.100.1-bookworm
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global safe.directory "$PWD"
       - name: The tag is the version, and the publisher is known
         if: github.ref_type == 'tag'
@@ -25,7 +25,7 @@ jobs:
           test -n "$repository"
       - run: apt-get update && apt-get install -y --no-install-recommends debhelper python3-venv rpm
       - run: packaging/release target/files
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: { name: "release-${{ matrix.runner }}", path: target/files }
   draft:
     if: github.ref_type == 'tag'
@@ -33,7 +33,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { path: parts }
       # Both processors have the same sources and changes, so their lines merge.
       - run: |

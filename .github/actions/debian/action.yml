@@ -5,7 +5,7 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: actions/cache@v4
+    - uses: actions/cache@v6
       with:
         path: ~/cache
         key: ${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}

@@ -89,7 +89,7 @@ pub fn date_and_time(at: i64) -> String {
 /// Formats a time in microseconds since the epoch, like `date`: `%H:%M:%S.%06N`.
 pub fn formatted(at_us: u64, format: &str) -> Option<String> {
     let at = jiff::Timestamp::from_microsecond(i64::try_from(at_us).ok()?).ok()?;
-    jiff::fmt::strtime::format(format, &at.to_zoned(time_zone())).ok()
+    jiff::fmt::strtime::format(format, &at.to_zoned_datetime(time_zone())).ok()
 }
 
 /// This process's time zone: from `TZ`, otherwise the machine's.
