@@ -34,7 +34,6 @@ pub mod durable;
 pub mod group;
 pub mod log;
 pub mod message;
-#[doc(hidden)]
 pub mod names;
 pub mod random;
 mod rejected_connections;
@@ -46,5 +45,4 @@ pub mod tls;
 pub mod transport;
 pub mod types;
 
-#[doc(hidden)]
 pub use rejected_connections::Counter;

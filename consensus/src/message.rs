@@ -168,10 +168,6 @@ pub enum TakeOverPoll {
     },
 }
 
-/// The released name of [`TakeOverPoll`].
-#[doc(hidden)]
-pub use TakeOverPoll as Muster;
-
 impl Message {
     /// Rough size in memory and on the wire, in bytes: what queues are bounded by.
     pub fn size(&self) -> usize {

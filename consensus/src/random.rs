@@ -32,12 +32,6 @@ impl Random {
         self.below(1000) < times
     }
 
-    /// The released name of [`Self::per_mille`].
-    #[deprecated(note = "use `per_mille`, which names the unit")]
-    pub fn chance(&mut self, per_mille: u64) -> bool {
-        self.per_mille(per_mille)
-    }
-
     /// One of `items`; `None` if there are none.
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         items.get(self.below(items.len() as u64) as usize)

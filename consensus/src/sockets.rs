@@ -19,7 +19,6 @@ pub struct Socket {
 }
 
 /// The numbers of a socket's packets with data, since it was opened.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Packets {
     pub sent: u32,
@@ -62,7 +61,6 @@ pub fn find(ends: (SocketAddr, SocketAddr)) -> Option<Socket> {
 }
 
 /// The packets of that socket. `None` also while they are unanswered, because their fate is open.
-#[doc(hidden)]
 pub fn packets(ends: (SocketAddr, SocketAddr)) -> Option<Packets> {
     ask(&question(ends, 1 << (INFO - 1)), read_packets)
 }

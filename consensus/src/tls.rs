@@ -21,7 +21,6 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsStream;
 
 pub use authority::{Authority, KeyPair, PublicKey, Validity};
-#[doc(hidden)]
 pub use certificate::Certificate;
 pub use credentials::Credentials;
 pub use pinned::{connect_pinned, connect_unverified};

@@ -35,9 +35,6 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 
 pub use crate::rejected_connections::RejectedConnections;
-/// The former name.
-#[doc(hidden)]
-pub use crate::rejected_connections::RejectedConnections as Strangers;
 pub use attentive::Attentive;
 use counts::Counters;
 pub use counts::NetworkCounts;

@@ -118,7 +118,6 @@ impl Members {
     ///
     /// A new member puts itself into a snapshot from before its joining, without an address, and may pass that snapshot
     /// on as the leader. Such members lack those that joined in between, which would end if they were called removed.
-    #[doc(hidden)]
     pub fn known_ids(&self) -> NodeId {
         let are_from_log = self.ids().iter().all(|id| self.addresses.contains_key(id));
         if are_from_log { self.next_id } else { 0 }

@@ -20,8 +20,7 @@ use std::hint::black_box;
 use lockstep_engine::parse::{Document, Limits, names};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{
-    Cluster, Input, Planner, action, assign, config, constraint, encode, graph, schema, settle,
-    state,
+    Cluster, Input, Planner, act, assign, config, constraint, encode, graph, schema, settle, state,
 };
 
 /// The columns: each pass, their sum, and a plan after one more event by a planner that keeps what
@@ -145,7 +144,7 @@ fn run(cib: &str) -> [f64; PASSES.len()] {
     let world = cluster.world(&document, &constraints, now);
     let placement = assign::assign(world);
     lap.next();
-    let draft = action::act(world, &placement);
+    let draft = act::act(world, &placement);
     lap.next();
     let settled = settle::settle(world, &placement, draft);
     lap.next();

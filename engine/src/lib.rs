@@ -6,7 +6,7 @@
 //! 1. [`config`] reads the configuration, [`state`] the observed state, [`constraint`] the
 //!    constraints.
 //! 2. [`assign`] chooses a node and a role for every resource.
-//! 3. [`action`] creates the actions that lead there, and [`relate`] orders them.
+//! 3. [`act`] creates the actions that lead there, and `relate` orders them.
 //! 4. [`settle`] determines which actions are needed and possible.
 //! 5. [`graph`] selects the actions to execute, and [`encode`] writes them.
 //!
@@ -52,75 +52,7 @@ pub use base::{id, spelling, time, value};
 pub use cib::diagnostic::{Diagnostic, Severity, Subject};
 pub use cib::{nvset, parse, patch, places, rule, schema, xpath};
 pub use execution::{audit, record, simulate, walk};
-pub use output::{encode, explain, verify};
+pub use output::{encode, explain, listing, verify};
 pub use plan::world::World;
 pub use plan::{Cluster, Decided, Input, Plan, Planner, plan};
-pub use plan::{assign, config, constraint, graph, rearrange, settle};
-
-/// Actions: their types, and the pass that creates them.
-pub mod action {
-    #[doc(hidden)]
-    pub use crate::plan::act::DIGESTS_OF;
-    pub use crate::plan::act::{act, roles};
-    pub use crate::plan::draft::{
-        Action, ActionMeta, Deed, Draft, Drafted, DraftedNode, MetaLayer, RunnableInputs, fencing,
-    };
-    pub use crate::plan::graph::reported;
-    /// Notifications of clones.
-    pub mod notify {
-        pub use crate::plan::draft::{CloneNotifications, Points, Round};
-        pub use crate::plan::relate::notify::*;
-    }
-    pub use crate::plan::task::{
-        ActionRequest, Became, FenceDetail, FenceRequest, Key, Need, NotifyPhase, OperationRequest,
-        Reason, Task,
-    };
-}
-
-/// Orderings: their types, and the pass that creates them.
-pub mod relate {
-    pub use crate::plan::draft::{Link, LinkId, Links, link};
-    pub use crate::plan::relate::*;
-    pub use crate::plan::task::{Cause, Effects, End, Repeat, TaskOrdering, rules};
-}
-
-/// Scores and their changes.
-pub mod score {
-    pub use crate::plan::score::{LedgerEntry as Entry, *};
-}
-
-/// The observed state.
-pub mod state {
-    pub use crate::plan::state::*;
-    pub use crate::plan::world::failures::fail_count;
-
-    /// Entries of the operation history.
-    pub mod entry {
-        pub use crate::plan::state::entry::{HistoryEntry as Entry, OperationKind as Kind, *};
-    }
-    /// Detects parameters that have changed since an operation ran.
-    pub mod digest {
-        pub use crate::plan::state::digest::*;
-        pub use crate::plan::world::parameters::*;
-    }
-    /// What the result of an operation means.
-    pub mod verdict {
-        pub use crate::plan::state::verdict::{Clears as Forgets, *};
-    }
-    /// Counts the failures of a resource on a node.
-    pub mod fail_count {
-        pub use crate::plan::state::fail_count::*;
-        pub use crate::plan::world::failures::*;
-    }
-}
-
-/// Cluster status and transition summaries, as Pacemaker's tools print them.
-pub mod listing {
-    pub use crate::output::listing::*;
-    #[doc(hidden)]
-    // Names of earlier releases.
-    pub use crate::output::listing::{
-        DisplayOptions as Look, FencingEvent as Fenced, StatusContext as Asked,
-        result_xml as answer_to_program,
-    };
-}
+pub use plan::{act, assign, config, constraint, graph, rearrange, settle, state, task, world};

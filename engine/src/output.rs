@@ -7,5 +7,5 @@
 //! - [`verify`]: problems in a configuration, as `crm_verify` reports them
 pub mod encode;
 pub mod explain;
-pub(crate) mod listing;
+pub mod listing;
 pub mod verify;

@@ -15,7 +15,7 @@
 //! [`task`] and [`draft`] (the actions under construction). [`Planner`] plans repeatedly for the
 //! same cluster, and [`rearrange`] finds migrations that improve it. `lib.rs` defines the public names.
 
-pub(crate) mod act;
+pub mod act;
 pub mod assign;
 pub mod config;
 pub mod constraint;
@@ -26,9 +26,9 @@ pub mod rearrange;
 pub(crate) mod relate;
 pub(crate) mod score;
 pub mod settle;
-pub(crate) mod state;
-pub(crate) mod task;
-pub(crate) mod world;
+pub mod state;
+pub mod task;
+pub mod world;
 
 use std::collections::BTreeSet;
 

@@ -10,8 +10,8 @@ use lockstep_fuzz::checks::parse;
 use lockstep_fuzz::draft::{self, Edit};
 use lockstep_fuzz::few;
 use lockstep_fuzz::scene::Scene;
-use lockstep_node::acl::{Person, Rights};
-use lockstep_node::edit::{add_pair, option};
+use lockstep_model::acl::{Person, Rights};
+use lockstep_model::edit::{add_pair, option};
 
 const SECRET: &str = "Zq81-never-shown";
 

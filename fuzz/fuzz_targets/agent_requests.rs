@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
+use lockstep_daemon::host::executor::cut_off;
+use lockstep_daemon::host::fabric::Asked;
 use lockstep_fuzz::checks::parse;
 use lockstep_fuzz::few;
 use lockstep_fuzz::words::{CIB, Word};
-use lockstep_node::cluster::attributes;
-use lockstep_node::executor::cut_off;
-use lockstep_node::fabric::Asked;
-use lockstep_node::http::types::{AttributeRequest, LifetimeText};
+use lockstep_model::cluster::attributes;
 use serde_json::json;
 
 #[derive(Debug, Arbitrary)]

@@ -8,12 +8,12 @@ use std::sync::LazyLock;
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
 use lockstep_consensus::tls::{Protocol, connect_unverified};
+use lockstep_daemon::api::types::{Problem, Status};
 use lockstep_fuzz::checks::parse;
 use lockstep_fuzz::controller::{Answer, CONTROLLER};
 use lockstep_fuzz::draft::{self, Edit};
 use lockstep_fuzz::words::{SECRET, Word};
 use lockstep_fuzz::{few, pick};
-use lockstep_node::http::types::{Problem, Status};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

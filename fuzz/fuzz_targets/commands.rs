@@ -9,13 +9,13 @@ use std::process::{Command, ExitCode, Stdio};
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::TOOLS;
 use lockstep_engine::schema::{self, Version};
 use lockstep_fuzz::checks::parse;
 use lockstep_fuzz::words::{CIB, Word};
 use lockstep_fuzz::{few, pick};
-use lockstep_node::agent::TOOLS;
 use lockstep_node::cli::fuzzing;
-use lockstep_node::exit::Exit;
 
 /// The beginning of each call, and after `|` the options that it may get. `_` stands for a value. There is no option that
 /// names a file, runs an agent or waits.

@@ -8,7 +8,7 @@ use std::io;
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
 use lockstep_fuzz::few;
-use lockstep_node::sbd::{Disk, Header, Mailbox, Message, Pill, Poll, Sectors, Watch};
+use lockstep_model::sbd::{Disk, Header, Mailbox, Message, Pill, Poll, Sectors, Watch};
 
 const SECTOR: usize = 512;
 

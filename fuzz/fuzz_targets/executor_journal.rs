@@ -7,18 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_base::codec;
+use lockstep_base::process::Process;
 use lockstep_consensus::log::folder::{Folder, FolderFile};
 use lockstep_consensus::log::memory::MemoryFolder;
 use lockstep_consensus::random::Random;
-use lockstep_fuzz::few;
-use lockstep_node::agent::{AgentName, Operation, Outcome, ResultCode, Status};
-use lockstep_node::codec;
-use lockstep_node::executor::journal::{Header, Journal, JournalError};
-use lockstep_node::executor::{
+use lockstep_daemon::host::agent::{AgentName, Operation, Outcome, ResultCode, Status};
+use lockstep_daemon::host::executor::journal::{Header, Journal, JournalError};
+use lockstep_daemon::host::executor::{
     ConnectionId, Effects, Executor, FromExecutor, Identity, Input, Order, OrderKey, OrderRefusal,
     Record, Report, RunId, ToExecutor, Work,
 };
-use lockstep_node::process::Process;
+use lockstep_fuzz::few;
 
 #[derive(Debug, Arbitrary)]
 struct Story {

@@ -9,18 +9,18 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use libfuzzer_sys::fuzz_target;
 use lockstep_consensus::transport::Folders;
+use lockstep_daemon::analysis::incident::{Incident, Variation};
+use lockstep_daemon::host::agent::{Agents, Services, Site};
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::founding::origin::{self, Origin};
+use lockstep_daemon::host::security::files::Files;
+use lockstep_daemon::host::security::token;
 use lockstep_fuzz::words::CIB;
-use lockstep_node::agent::{Agents, Services, Site};
+use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::command::{Command, Entry, VERSION};
+use lockstep_model::cluster::snapshot::compress;
+use lockstep_model::policy::Engine;
 use lockstep_node::cli::fuzzing;
-use lockstep_node::cluster::Cluster;
-use lockstep_node::cluster::command::{Command, Entry, VERSION};
-use lockstep_node::cluster::snapshot::compress;
-use lockstep_node::config::Config;
-use lockstep_node::founding::origin::{self, Origin};
-use lockstep_node::incident::{Incident, Variation};
-use lockstep_node::policy::Engine;
-use lockstep_node::security::files::Files;
-use lockstep_node::security::token;
 
 static FOLDER: LazyLock<PathBuf> = LazyLock::new(lockstep_fuzz::folder);
 

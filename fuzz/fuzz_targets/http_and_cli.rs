@@ -4,13 +4,13 @@
 use std::fmt::Debug;
 
 use libfuzzer_sys::fuzz_target;
-use lockstep_fuzz::checks::{NOW, written_and_read};
-use lockstep_node::cli::fuzzing::parsers_agree;
-use lockstep_node::http::types::{
+use lockstep_daemon::api::types::{
     AttributeRequest, CleanupRequest, ConfirmFencedRequest, Problem, TicketRequest,
 };
-use lockstep_node::policy::admit;
-use lockstep_node::security::token::Token;
+use lockstep_daemon::host::security::token::Token;
+use lockstep_fuzz::checks::{NOW, written_and_read};
+use lockstep_model::policy::admit;
+use lockstep_node::cli::fuzzing::parsers_agree;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

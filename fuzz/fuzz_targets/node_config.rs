@@ -5,9 +5,9 @@
 use std::path::Path;
 
 use libfuzzer_sys::fuzz_target;
-use lockstep_node::config::Config;
-use lockstep_node::founding::conf::CorosyncConf;
-use lockstep_node::founding::members::{FirstMembers, KnownNames, parse_hosts};
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::founding::conf::CorosyncConf;
+use lockstep_daemon::host::founding::members::{FirstMembers, KnownNames, parse_hosts};
 
 fuzz_target!(|text: &str| {
     match CorosyncConf::parse(text) {

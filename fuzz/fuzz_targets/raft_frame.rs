@@ -7,15 +7,15 @@ use std::task::{Context, Poll, Waker};
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_base::codec;
 use lockstep_consensus::message::Body;
 use lockstep_consensus::transport::frame::{
     self, Frame, FrameError, Hello, MAX_GREETING_BYTES, Refusal,
 };
+use lockstep_daemon::host::executor::{FromExecutor, ToExecutor};
+use lockstep_daemon::host::fabric::{FromController, ToController};
 use lockstep_fuzz::hostile::Hostile;
-use lockstep_node::cluster::command::Entry;
-use lockstep_node::codec;
-use lockstep_node::executor::{FromExecutor, ToExecutor};
-use lockstep_node::fabric::{FromController, ToController};
+use lockstep_model::cluster::command::Entry;
 
 #[derive(Debug, Arbitrary)]
 enum Input<'a> {

@@ -11,10 +11,10 @@ use lockstep_fuzz::checks::written_and_read;
 use lockstep_fuzz::commands::AnyCommand;
 use lockstep_fuzz::draft::{self, Draft, Edit};
 use lockstep_fuzz::few;
-use lockstep_node::cluster::command::{Command, Entry, VERSION};
-use lockstep_node::cluster::snapshot::compress;
-use lockstep_node::cluster::{Cluster, as_patch};
-use lockstep_node::policy::Engine;
+use lockstep_model::cluster::command::{Command, Entry, VERSION};
+use lockstep_model::cluster::snapshot::compress;
+use lockstep_model::cluster::{Cluster, as_patch};
+use lockstep_model::policy::Engine;
 
 #[derive(Debug, Arbitrary)]
 struct Story {

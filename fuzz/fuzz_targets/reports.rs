@@ -6,6 +6,10 @@ use std::io::Read;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_daemon::analysis::drill::{Baseline, DrillError};
+use lockstep_daemon::analysis::problems::problems;
+use lockstep_daemon::api::types::DrillConditions;
+use lockstep_daemon::server::http::metrics_of;
 use lockstep_engine::listing::{StatusContext, status_xml};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::simulate::{self, Settings};
@@ -14,12 +18,8 @@ use lockstep_fuzz::checks::{NOW, parse, written_and_read};
 use lockstep_fuzz::scene::Scene;
 use lockstep_fuzz::words::SECRET;
 use lockstep_fuzz::{few, pick};
+use lockstep_model::edit::{add_pair, option};
 use lockstep_node::cli::fuzzing;
-use lockstep_node::drill::{Baseline, DrillError};
-use lockstep_node::edit::{add_pair, option};
-use lockstep_node::http::metrics_of;
-use lockstep_node::http::types::DrillConditions;
-use lockstep_node::problems::problems;
 use serde_json::json;
 
 /// A name that has a meaning in a shell, and in the languages of pictures and pages.

@@ -8,25 +8,25 @@ use std::time::Duration;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_base::clock::Clock;
+use lockstep_base::codec;
 use lockstep_consensus::names;
 use lockstep_consensus::tls::port::{Connections, Port};
 use lockstep_consensus::tls::{ANY_MEMBER, Credentials, Protocol, connect_unverified};
+use lockstep_daemon::host::fabric::{
+    self, Asked, FromController, Greeter, Heartbeat, Hello, Link, ToController,
+};
+use lockstep_daemon::host::founding::admission::{Answer, Past};
+use lockstep_daemon::host::founding::ask::{self, ADMISSIONS, Question};
+use lockstep_daemon::host::founding::secret::SharedSecret;
+use lockstep_daemon::host::security::files::Files;
+use lockstep_daemon::host::security::token::{self, Admits};
+use lockstep_daemon::host::security::{JOINS, NODES, join};
 use lockstep_fuzz::controller::{CLUSTER, CONTROLLER};
 use lockstep_fuzz::words::{SECRET, Word};
 use lockstep_fuzz::{few, pick};
+use lockstep_model::orders::tenure::Tenure;
 use lockstep_node::cli::fuzzing;
-use lockstep_node::clock::Clock;
-use lockstep_node::codec;
-use lockstep_node::fabric::{
-    self, Asked, FromController, Greeter, Heartbeat, Hello, Link, ToController,
-};
-use lockstep_node::founding::admission::{Answer, Past};
-use lockstep_node::founding::ask::{self, ADMISSIONS, Question};
-use lockstep_node::founding::secret::SharedSecret;
-use lockstep_node::orders::tenure::Tenure;
-use lockstep_node::security::files::Files;
-use lockstep_node::security::token::{self, Admits};
-use lockstep_node::security::{JOINS, NODES, join};
 use rcgen::{CertificateParams, DistinguishedName, DnType, KeyPair};
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};

@@ -1,17 +1,17 @@
 //! Commands of the replicated state: the proposals of leaders, executors and operators.
 
 use arbitrary::Arbitrary;
-use lockstep_node::agent::{Outcome, ResultCode, Status};
-use lockstep_node::cluster::command::{
+use lockstep_daemon::host::agent::{Outcome, ResultCode, Status};
+use lockstep_daemon::host::executor::{OrderKey, Report};
+use lockstep_model::cluster::command::{
     Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
     RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
-use lockstep_node::cluster::life::Spared;
-use lockstep_node::cluster::plans::action::is_switching_off;
-use lockstep_node::cluster::{Cluster, as_patch};
-use lockstep_node::executor::{OrderKey, Report};
-use lockstep_node::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
-use lockstep_node::orders::{AgentName, Remains};
+use lockstep_model::cluster::life::Spared;
+use lockstep_model::cluster::plans::action::is_switching_off;
+use lockstep_model::cluster::{Cluster, as_patch};
+use lockstep_model::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
+use lockstep_model::orders::{AgentName, Remains};
 
 use crate::draft::{self, Draft, Edit};
 use crate::few;

@@ -5,11 +5,11 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
-use lockstep_node::clock::Clock;
-use lockstep_node::config::Config;
-use lockstep_node::daemon::{self, ExecutorProgram};
-use lockstep_node::policy::Engine;
-use lockstep_node::security::files::{self, Files};
+use lockstep_base::clock::Clock;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::security::files::{self, Files};
+use lockstep_daemon::server::daemon::{self, ExecutorProgram};
+use lockstep_model::policy::Engine;
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 

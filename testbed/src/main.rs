@@ -17,10 +17,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser;
-use lockstep_node::local_cluster;
+use lockstep_node::cli::local_cluster;
 use lockstep_testbed::bench::{engine, process};
-use lockstep_testbed::hosts::{init, power};
-use lockstep_testbed::plants;
+use lockstep_testbed::live::hosts::{init, power};
+use lockstep_testbed::live::plants;
 
 /// Scenarios, faults and checkers for Lockstep.
 #[derive(Debug, Parser)]

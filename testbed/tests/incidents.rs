@@ -6,7 +6,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use lockstep_node::incident::{Incident, Variation};
+use lockstep_daemon::analysis::incident::{Incident, Variation};
 
 fn replayed(incident: &Incident) -> String {
     let mut text = String::new();

@@ -157,7 +157,6 @@ impl MemoryFolder {
     }
 
     /// Takes that back, if no sync has happened since.
-    #[doc(hidden)]
     pub fn spare_next_sync(&self) {
         self.lock().fails_next_sync = false;
     }

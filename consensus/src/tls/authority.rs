@@ -64,7 +64,6 @@ impl KeyPair {
     }
 
     /// Signs a message.
-    #[doc(hidden)]
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, TlsError> {
         Ok(self.0.sign(message)?)
     }

@@ -79,7 +79,6 @@ impl Credentials {
     }
 
     /// Connects to any member without showing a certificate.
-    #[doc(hidden)]
     pub async fn connect_anonymously(
         &self,
         stream: TcpStream,

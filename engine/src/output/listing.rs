@@ -19,9 +19,7 @@ pub(crate) mod summary;
 mod tests;
 mod xml;
 
-pub use crm_resource::{
-    ListedOperation, constraints_text, operations, operations_text, resource_constraints,
-};
+pub use crm_resource::{ListedOperation, operations, resource_constraints};
 pub use nodes::is_unhealthy;
 pub use page::{DisplayOptions, Page, Section, page_text, page_xml};
 pub use result::Envelope;

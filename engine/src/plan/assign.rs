@@ -56,7 +56,6 @@ pub(crate) use last_choice::is_last_choice;
 pub use last_choice::{LAST_CHOICE, NOT_PACKED, RELIEVED};
 pub use node_order::Loads;
 pub(crate) use omitted::OmittedResources;
-#[doc(hidden)]
 pub use promotable::COUNTS_PRIMARIES;
 pub use report::Report;
 pub use stays::STAYS;

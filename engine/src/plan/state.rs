@@ -18,7 +18,7 @@
 mod activity;
 mod apply;
 mod builder;
-pub(crate) mod digest;
+pub mod digest;
 pub(crate) mod entry;
 mod expiry;
 pub(crate) mod fail_count;

@@ -1,7 +1,7 @@
 //! The data that all passes after `constraint` can read, and questions that several of them share.
 
 pub(crate) mod failures;
-pub(crate) mod parameters;
+pub mod parameters;
 
 use crate::base::time::Timestamp;
 use crate::cib::parse::Document;

@@ -1,7 +1,6 @@
 //! Small types and functions that know nothing about clusters.
 //!
-//! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
-//! items that `lockstep_node` re-exports.
+//! This crate is a part of the program `lockstep`. Its interface may change in any release.
 
 pub mod account;
 pub mod bounded;

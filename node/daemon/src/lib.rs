@@ -14,8 +14,7 @@
 //!
 //! The crate has five folders. Each uses only those before it: [`api`], [`analysis`], [`manifest`], [`host`], [`server`].
 //!
-//! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
-//! items that `lockstep_node` re-exports.
+//! This crate is a part of the program `lockstep`. Its interface may change in any release.
 
 /// The requests and answers of the HTTP API, and both ends of its connections.
 pub mod api {

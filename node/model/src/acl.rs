@@ -17,7 +17,7 @@ use crate::cluster::status;
 use crate::{checks, edit};
 
 pub use lockstep_base::account::{Person, is_privileged};
-pub use lockstep_engine::xpath::{XPathError as PathError, select};
+pub use lockstep_engine::xpath::select;
 
 /// Elements whose id alone has a meaning, because it refers to another element.
 const REFERENCES: [&str; 3] = ["resource_ref", "obj_ref", "role"];

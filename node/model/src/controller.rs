@@ -38,7 +38,6 @@ mod open_orders;
 mod overdue;
 mod own_tenure;
 mod quorum_lost;
-mod released;
 mod repeats;
 mod round;
 pub mod self_fencing;
@@ -54,6 +53,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use lockstep_base::moment::Moment;
+
 use crate::cluster::command::{Command, ControllerId, Entry, EntryError, RequestId, VERSION};
 use crate::cluster::event::Event;
 use crate::cluster::plans::policy::Policy;
@@ -61,7 +62,7 @@ use crate::cluster::snapshot::SnapshotError;
 use crate::cluster::{self, Cluster, status};
 use crate::executor::tenancy::{Host, Tenancy};
 use crate::orders::tenure::{End, Tenant, Tenure};
-use crate::orders::{Capacity, FromExecutor, OrderKey, ToExecutor};
+use crate::orders::{Capacity, ConnectionId, FromExecutor, OrderKey, ToExecutor};
 use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
@@ -97,16 +98,6 @@ pub use repeats::Repeated;
 pub use take_over::CONFIRMATION_MS;
 pub use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
-
-// Released paths of these types.
-pub use crate::orders::ConnectionId;
-pub use crate::orders::tenure::Reaction;
-pub use lockstep_base::moment::Moment;
-
-/// The released path of [`assignment`].
-pub mod duty {
-    pub use super::assignment::{Assignment as Duty, executor_of, of, patience_ms};
-}
 
 /// Pause before a digest or a version is reported again if it is not in the log yet, in
 /// milliseconds.

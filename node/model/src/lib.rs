@@ -2,8 +2,7 @@
 //!
 //! Nothing here does I/O or reads a clock: times, messages and results are inputs.
 //!
-//! This crate is a part of the program `lockstep`. Its interface may change in any release, except for the released
-//! items that `lockstep_node` re-exports.
+//! This crate is a part of the program `lockstep`. Its interface may change in any release.
 
 pub mod acl;
 pub mod checks;

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Output, Stdio};
 
-use lockstep_node::clock::Clock;
-use lockstep_node::local_cluster::ports::free;
-use lockstep_node::security::files::{Files, found};
+use lockstep_base::clock::Clock;
+use lockstep_daemon::host::security::files::{Files, found};
+use lockstep_node::cli::local_cluster::ports::free;
 
 use crate::harness::{command, run, wait_for};
 

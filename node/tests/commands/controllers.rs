@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use lockstep_node::http::types::Status;
+use lockstep_daemon::api::types::Status;
 
 use crate::harness::{SHOP, TestCluster};
 

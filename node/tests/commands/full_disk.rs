@@ -5,9 +5,9 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{ExitStatus, Stdio};
 use std::sync::mpsc::channel;
 
-use lockstep_node::clock::Clock;
-use lockstep_node::config::Config;
-use lockstep_node::security::files::{self, Files};
+use lockstep_base::clock::Clock;
+use lockstep_daemon::host::config::Config;
+use lockstep_daemon::host::security::files::{self, Files};
 
 use crate::harness::command;
 

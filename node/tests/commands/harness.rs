@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 
 pub(crate) use cluster::{SHOP, TestCluster, agents_with, dummy, power};
 

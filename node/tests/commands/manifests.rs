@@ -262,7 +262,7 @@ fn an_equal_change_makes_no_version_whichever_tool_sends_it() {
     cluster.prints("lockstep config replace a.xml --json", "\"changed\": false");
     cluster.prints("lockstep config diff a.xml --words", "and a.xml are equal");
     assert_eq!(cluster.ok("lockstep config diff a.xml"), "");
-    let client = lockstep_node::http::client::Client::new(cluster.local.controllers[0].api);
+    let client = lockstep_daemon::api::client::Client::new(cluster.local.controllers[0].api);
     let request = client.put_config(None, false, std::fs::read(cluster.path("a.xml")).unwrap());
     tokio::runtime::Runtime::new().unwrap().block_on(request).unwrap();
     assert_eq!(cluster.version(), before);

@@ -6,10 +6,10 @@ mod old_executors;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Output, Stdio};
 
-use lockstep_node::clock::Clock;
-use lockstep_node::http::types::{MemberText, MembersAnswer, NodeStatus, Status};
-use lockstep_node::local_cluster::ports::free;
-use lockstep_node::security::files::Files;
+use lockstep_base::clock::Clock;
+use lockstep_daemon::api::types::{MemberText, MembersAnswer, NodeStatus, Status};
+use lockstep_daemon::host::security::files::Files;
+use lockstep_node::cli::local_cluster::ports::free;
 
 use crate::harness::{command, ensure, run, text, wait_for};
 

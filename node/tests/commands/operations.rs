@@ -4,6 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Output};
 
+use lockstep_base::clock::Clock;
 use lockstep_daemon::analysis::changes;
 use lockstep_daemon::analysis::remedies::take_measure;
 use lockstep_daemon::api::types::{Preview, Supposed};
@@ -12,7 +13,6 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::simulate::Injections;
 use lockstep_model::cluster::attributes;
 use lockstep_model::edit::difference;
-use lockstep_node::clock::Clock;
 
 use crate::harness::{TestCluster, agents_with, dummy, power, text};
 

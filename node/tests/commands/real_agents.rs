@@ -13,9 +13,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-use lockstep_node::http::client::Client;
-use lockstep_node::http::types::Status;
-use lockstep_node::local_cluster::ports::free;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::Status;
+use lockstep_node::cli::local_cluster::ports::free;
 use table::Real;
 
 use crate::harness::{program_path, skip, wait_for};

@@ -1,6 +1,6 @@
 //! Runs clusters whose timers have the largest value, which operators write for "never".
 
-use lockstep_node::config::{Config, Timers};
+use lockstep_daemon::host::config::{Config, Timers};
 
 use crate::harness::machines::{Machines, Setup};
 

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_consensus::random::Random;
-use lockstep_engine::action::Task;
 use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, NodeRef, Synapse};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::plans::action::{is_on_connection, meta};

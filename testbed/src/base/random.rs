@@ -49,12 +49,6 @@ impl Random {
         self.below(100) < times
     }
 
-    /// The released name of [`Self::percent`].
-    #[deprecated(note = "use `percent`, which names the unit")]
-    pub fn chance(&mut self, percent: usize) -> bool {
-        self.percent(percent)
-    }
-
     /// Draws one of several.
     pub fn pick<'a, T>(&mut self, choices: &'a [T]) -> Option<&'a T> {
         choices.get(self.below(choices.len()))

@@ -4,9 +4,9 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use lockstep_testbed::convergence::{Opinion, Peer, Verdict, examine};
-use lockstep_testbed::differential::case::{Bases, Case};
-use lockstep_testbed::say;
+use lockstep_sim::say;
+use lockstep_testbed::plans::convergence::{Opinion, Peer, Verdict, examine};
+use lockstep_testbed::plans::differential::case::{Bases, Case};
 
 /// Check plans, carry them out, and plan again: for CIBs of a folder, and for clusters made at
 /// random

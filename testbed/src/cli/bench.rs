@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_daemon::analysis::assessment::Assessment;
+use lockstep_daemon::server::http::metrics_of;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
-use lockstep_node::assessment::Assessment;
-use lockstep_node::clock::Clock;
-use lockstep_node::http::metrics_of;
+use lockstep_sim::say;
 use lockstep_testbed::bench::engine::{self, BenchSettings};
 use lockstep_testbed::bench::families;
 use lockstep_testbed::bench::live::{self, LiveSettings, Size};
-use lockstep_testbed::say;
 
 use super::bench_cluster;
 

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use lockstep_sim::say;
 use lockstep_testbed::bench::cluster::{attributes, commit, member, recovery};
-use lockstep_testbed::hosts::system;
-use lockstep_testbed::say;
+use lockstep_testbed::live::hosts::system;
 
 /// Measure a cluster of real processes beside its peers
 #[derive(Clone, Debug, clap::Args)]

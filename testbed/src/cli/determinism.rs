@@ -4,10 +4,10 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use lockstep_sim::say;
 use lockstep_testbed::bench::engine;
-use lockstep_testbed::determinism::Program;
-use lockstep_testbed::differential::case::{Bases, Case};
-use lockstep_testbed::say;
+use lockstep_testbed::plans::determinism::Program;
+use lockstep_testbed::plans::differential::case::{Bases, Case};
 
 /// Plan twice for each cluster, in two processes, and compare every byte of what they say: for CIBs
 /// of a folder, and for clusters made at random

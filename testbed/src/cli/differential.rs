@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::thread;
 
-use lockstep_testbed::differential::run::{self, TrialSettings};
-use lockstep_testbed::say;
+use lockstep_sim::say;
+use lockstep_testbed::plans::differential::run::{self, TrialSettings};
 
 /// Compare the engine with Pacemaker on clusters made at random
 #[derive(Clone, Debug, clap::Args)]

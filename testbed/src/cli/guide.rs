@@ -5,10 +5,10 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, Command, ExitCode, Stdio};
 
-use lockstep_testbed::guide::page::{self, Step};
-use lockstep_testbed::guide::{self, Wrong};
-use lockstep_testbed::hosts::host::Inside;
-use lockstep_testbed::say;
+use lockstep_sim::say;
+use lockstep_testbed::live::guide::page::{self, Step};
+use lockstep_testbed::live::guide::{self, Wrong};
+use lockstep_testbed::live::hosts::host::Inside;
 
 /// The page that founds the cluster which the other guides use, relative to `docs`.
 const TUTORIAL: &str = "start/tutorial.md";

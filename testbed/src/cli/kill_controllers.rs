@@ -4,8 +4,8 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use lockstep_testbed::kill_controllers::{KillSettings, run as run_scenario};
-use lockstep_testbed::say;
+use lockstep_sim::say;
+use lockstep_testbed::live::kill_controllers::{KillSettings, run as run_scenario};
 
 /// Kill controllers of a real cluster at random moments and check the safety rules
 #[derive(Clone, Debug, clap::Args)]

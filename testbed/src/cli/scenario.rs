@@ -4,15 +4,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use lockstep_node::clock::Clock;
-use lockstep_testbed::hosts::system;
-use lockstep_testbed::plants::{PLANTS, Plant};
-use lockstep_testbed::random::Random;
-use lockstep_testbed::report::page::page;
-use lockstep_testbed::report::record::Record;
-use lockstep_testbed::say;
-use lockstep_testbed::scenarios::story::Broken;
-use lockstep_testbed::scenarios::{Scenario, StorySettings, all, find, tidy};
+use lockstep_base::clock::Clock;
+use lockstep_sim::say;
+use lockstep_testbed::base::random::Random;
+use lockstep_testbed::live::hosts::system;
+use lockstep_testbed::live::plants::{PLANTS, Plant};
+use lockstep_testbed::live::scenarios::story::Broken;
+use lockstep_testbed::live::scenarios::{Scenario, StorySettings, all, find, tidy};
+use lockstep_testbed::record::report::page::page;
+use lockstep_testbed::record::report::record::Record;
 
 /// Run a scenario on hosts of their own: real processes, agents, disks, and faults
 #[derive(Clone, Debug, clap::Args)]

@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 
 use crate::live::hosts::host::Inside;
 use crate::live::hosts::{Machines, system};

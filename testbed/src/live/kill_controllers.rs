@@ -24,9 +24,9 @@ mod story;
 
 use std::path::PathBuf;
 
-use lockstep_node::config::Timers;
-use lockstep_node::http::client::ClientError;
-use lockstep_node::local_cluster::{LocalCluster, LocalClusterError, cluster};
+use lockstep_daemon::api::client::ClientError;
+use lockstep_daemon::host::config::Timers;
+use lockstep_node::cli::local_cluster::{LocalCluster, LocalClusterError, cluster};
 
 use crate::live::observer::ledger::Violation;
 use schedule::Schedule;

@@ -10,8 +10,8 @@ use std::fmt::Write;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use lockstep_node::http::client::Client;
-use lockstep_node::http::types::{StateDigest, Status};
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{StateDigest, Status};
 use tokio::sync::watch;
 
 use crate::record::report::chronicle::{Chronicle, Kind};

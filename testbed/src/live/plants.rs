@@ -14,13 +14,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::{Date, Timestamp};
+use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy};
+use lockstep_model::policy::Engine;
 use lockstep_node::cli;
-use lockstep_node::clock::Clock;
-use lockstep_node::cluster::policy::{ActionResult, Planned, Policy};
-use lockstep_node::policy::Engine;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 

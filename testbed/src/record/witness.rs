@@ -7,7 +7,7 @@ use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 use serde::{Deserialize, Serialize};
 
 /// An event that an agent, the power switch or the testbed wrote down.

@@ -46,13 +46,11 @@ impl SharedText {
     }
 
     /// The parts of the text, in their order.
-    #[doc(hidden)]
     pub fn pieces(&self) -> impl Iterator<Item = &str> {
         self.pieces.iter().map(|piece| &piece.of[piece.range.clone()])
     }
 
     /// Another text, which shares the lines that it has in common with this one.
-    #[doc(hidden)]
     #[must_use]
     pub fn share_lines_with(&self, text: &str) -> Self {
         let own = self.joined();

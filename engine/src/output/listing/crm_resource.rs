@@ -17,22 +17,6 @@ use crate::plan::state::entry::HistoryEntry;
 use crate::plan::state::order;
 use crate::plan::state::verdict::rc;
 
-/// The operation history of a resource, or of all, with one line per operation. `active`: only
-/// operations since the resource was last started.
-///
-/// # Errors
-/// If the configuration cannot be understood as one.
-pub fn operations_text(
-    cib: &Document,
-    at: i64,
-    zone: &Zone,
-    options: DisplayOptions<'_>,
-    active: bool,
-) -> Result<String, ResolveError> {
-    let listed = operations(cib, at, zone, options, active)?;
-    Ok(listed.into_iter().map(|operation| operation.text).collect())
-}
-
 /// An operation in the history of a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedOperation {
@@ -42,7 +26,7 @@ pub struct ListedOperation {
     pub attributes: Vec<(&'static str, String)>,
 }
 
-/// The operations that [`operations_text`] lists.
+/// The operation history of a resource, or of all. `active`: only operations since the resource was last started.
 ///
 /// # Errors
 /// If the configuration cannot be understood as one.
@@ -139,22 +123,8 @@ fn since_start(entries: &[HistoryEntry<'_>]) -> Option<usize> {
     }
 }
 
-/// The location and colocation constraints of a resource. `deep`: also those of the resources that
-/// it is colocated with. None if there is no such resource.
-///
-/// # Errors
-/// If the configuration cannot be understood as one.
-pub fn constraints_text(
-    cib: &Document,
-    at: i64,
-    zone: &Zone,
-    resource: &str,
-    deep: bool,
-) -> Result<Option<String>, ResolveError> {
-    Ok(resource_constraints(cib, at, zone, resource, deep)?.map(|(text, _)| text))
-}
-
-/// The same for people, and as an element for programs.
+/// The location and colocation constraints of a resource, as text for people and as an element for programs. `deep`:
+/// also those of the resources that it is colocated with. None if there is no such resource.
 ///
 /// # Errors
 /// If the configuration cannot be understood as one.

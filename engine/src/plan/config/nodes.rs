@@ -304,7 +304,6 @@ pub(super) fn add_implied(
 }
 
 /// Whether a CIB may define a remote node, a guest or a bundle. This is much quicker than resolving it.
-#[doc(hidden)]
 #[must_use]
 pub fn may_have_connections(document: &Document) -> bool {
     // A template may have the type, and its resource the class.

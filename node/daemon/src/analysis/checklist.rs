@@ -7,14 +7,14 @@ mod migrations;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::{NodeKind, Role, Variant};
 use lockstep_engine::constraint::{self, Constraints};
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::id::{NodeId, ResourceId};
 use lockstep_engine::parse::Document;
-use lockstep_engine::relate::End;
 use lockstep_engine::state::State;
+use lockstep_engine::task::End;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 use lockstep_engine::{Cluster, Input, places, plan};

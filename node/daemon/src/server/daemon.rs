@@ -31,7 +31,8 @@ use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
 use lockstep_consensus::transport::{Peering, RejectedConnections};
 use lockstep_model::cluster::plans::policy::Policy;
-use lockstep_model::controller::{Controller, Halt, Patience, Reaction, Settings};
+use lockstep_model::controller::{Controller, Halt, Patience, Settings};
+use lockstep_model::orders::tenure::Reaction;
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
@@ -450,9 +451,7 @@ impl Running {
         let page = page::opened(sockets.page, config.clone(), admissions.path.clone());
         // The first client already finds the defaults of a new cluster.
         let presets = presets::apply(config.data_dir.clone(), core.clone());
-        tasks.spawn(
-            presets.then(|()| http::serve_with_later_page(sockets.api, page, asked, changed)),
-        );
+        tasks.spawn(presets.then(|()| http::serve(sockets.api, page, asked, changed)));
         if let Some(listener) = sockets.metrics {
             let (core, membership) = (core.clone(), membership.clone());
             tasks.spawn(http::serve_metrics(listener, core, membership));

@@ -9,8 +9,8 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::task::Task;
 
 use super::ledger::{Ended, Ledger, Purpose, Request};
 use super::nodes::Nodes;

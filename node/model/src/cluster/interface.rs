@@ -10,7 +10,6 @@ use lockstep_engine::time::Timestamp;
 
 use super::cib::connections::Connection;
 use super::command::{Command, Epoch, NodeNews};
-use super::event::What;
 use super::fencing::cause::{BeforeFencing, before};
 use super::fencing::devices::{Configured, fence_devices};
 use super::fencing::loops::Streak;
@@ -156,13 +155,6 @@ impl Cluster {
     /// one, even if it was abandoned, because the leader may still be waiting for the node.
     pub fn is_trusted(&self, node: &str) -> bool {
         self.nodes.is_online(node) && !self.plans.is_to_be_fenced(node)
-    }
-
-    /// Whether an event lets a node disarm its watchdog: the node has left in order, and no plan waits for its reset.
-    #[deprecated = "ask `Controller::has_stopped`"]
-    pub fn releases_watchdog(&self, what: &What, node: &str) -> bool {
-        matches!(what, What::NodeLost { node: left, clean: true } if left == node)
-            && !self.plans.is_to_be_fenced(node)
     }
 
     /// Number of controllers that vote.

@@ -14,9 +14,9 @@ mod restarted_primaries;
 pub mod transition;
 mod urgency;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Rewriter;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use self::action::{

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::Graph;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, Lifetime, VERSION};

@@ -1,7 +1,7 @@
 //! Assigns actions of a graph to executors.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::fencing;
 use crate::cluster::Cluster;

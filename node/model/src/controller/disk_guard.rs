@@ -227,17 +227,6 @@ impl DiskGuard {
         acts
     }
 
-    /// The node has left the cluster in order.
-    #[deprecated = "`tick` releases the watchdog"]
-    pub fn left(&mut self, cluster: &Cluster) -> Option<DiskAct> {
-        // Until it is in touch, a controller replays the departures of earlier lives.
-        let is_news = self.configured_at.is_some();
-        if !is_news || cluster.is_to_be_fenced(&self.node) {
-            return None;
-        }
-        self.release()
-    }
-
     fn has_lease(&self, now_ms: u64) -> bool {
         let Some(promise) = &self.promise else {
             return true;

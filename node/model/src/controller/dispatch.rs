@@ -9,8 +9,8 @@ mod wait;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use self::fencings::voter_to_be_fenced;
 pub use self::wait::Wait;

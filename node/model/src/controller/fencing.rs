@@ -20,9 +20,9 @@ mod tests;
 
 use std::cmp::Reverse;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::{boolean, duration_ms};
 
 use super::assignment::Assignment;
@@ -38,9 +38,6 @@ pub(crate) use switches::{Switches, TargetSwitches};
 
 /// The beginning of the reason for a fencing whose devices no node can operate.
 pub const NO_OPERATOR: &str = "no node is left that could fence";
-
-// Programs look for it here.
-pub use assign as duty;
 
 /// Chooses the devices and the node that fence the target of this action.
 pub fn assign(

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::dispatch::Wait;
 use super::open_orders::OpenOrder;

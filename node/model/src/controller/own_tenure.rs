@@ -10,12 +10,12 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, Reaction, Settings, is_report_due, propose};
+use super::{Controller, Effect, Settings, is_report_due, propose};
 use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::life::{Life, Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
-use crate::orders::tenure::{End, Relation, Services, SignOff, Tenant, Tenure};
+use crate::orders::tenure::{End, Reaction, Relation, Services, SignOff, Tenant, Tenure};
 
 #[cfg(test)]
 mod tests;

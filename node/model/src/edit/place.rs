@@ -29,9 +29,6 @@ pub struct Placement<'a> {
     pub until: Option<Date>,
 }
 
-/// The released name of [`Placement`].
-pub use Placement as Wish;
-
 /// A constraint that `move` or `ban` has made, as it stands in a CIB.
 #[derive(Clone, Copy, Debug)]
 pub struct Placed<'c> {

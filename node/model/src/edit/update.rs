@@ -157,32 +157,6 @@ pub fn agent_of(cib: &Document, id: &str) -> Option<AgentName> {
     agent(cib, only_primitive(cib, resource(cib, id)?).ok()?)
 }
 
-/// Parameters that a new configuration gives to a resource.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AddedParameters {
-    /// The resource.
-    pub id: String,
-    pub agent: AgentName,
-    pub names: Vec<String>,
-}
-
-/// The parameters that a new configuration has and the old one has not, by resource.
-#[must_use]
-pub fn added_parameters(old: &Document, new: &Document) -> Vec<AddedParameters> {
-    let resources = super::section(new, "resources").into_iter();
-    let primitives = resources.flat_map(|e| new.descendants(e));
-    let primitives = primitives.filter(|e| new.name(*e) == "primitive");
-    let added = primitives.filter_map(|primitive| {
-        let (id, agent) = (new.id(primitive)?, agent(new, primitive)?);
-        let known = resource(old, id).map_or_else(Vec::new, |e| Pairs::parameters(e).names(old));
-        let mut names = Pairs::parameters(primitive).names(new);
-        names.retain(|name| !known.contains(name));
-        let names: Vec<String> = names.into_iter().map(str::to_owned).collect();
-        (!names.is_empty()).then(|| AddedParameters { id: id.to_owned(), agent, names })
-    });
-    added.collect()
-}
-
 /// The names of the parameters that a primitive has, also from its template and shared sets.
 pub fn given(cib: &Document, primitive: ElementId) -> BTreeSet<String> {
     let holders = [Some(primitive), template(cib, primitive)].into_iter().flatten();

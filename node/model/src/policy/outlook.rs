@@ -1,9 +1,9 @@
 //! Looks ahead: where the plans for a CIB lead.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 use lockstep_engine::{Cluster, Input, plan};

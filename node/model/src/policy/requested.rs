@@ -4,9 +4,9 @@
 //! Under Pacemaker, that does not stop an operator, because `stonith_admin` asks the fencer itself. Here, all fencing is
 //! part of a plan.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, Synapse};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::boolean;
 
 use crate::cluster::fencing::requests::UNFORESEEN;

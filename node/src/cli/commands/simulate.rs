@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
-use lockstep_engine::listing::answer_to_program;
+use lockstep_engine::listing::result_xml;
 use lockstep_engine::parse::Document;
 use lockstep_engine::schema;
 use lockstep_engine::simulate::{self, Injections, Settings, SimulateError};
@@ -181,7 +181,7 @@ pub(crate) fn run(args: &Args) -> Outcome {
         return Err(Failure { exit, message });
     }
     if args.output_as == OutputAs::Xml {
-        let answer = answer_to_program(&output::request(), exit as i32, &[message]);
+        let answer = result_xml(&output::request(), exit as i32, &[message]);
         output::print_to(args.output_to.as_deref(), &answer)?;
         return Err(Failure::new(exit, ""));
     }

@@ -11,7 +11,7 @@ use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{FencingText, ResourceStatus, Status};
-use lockstep_engine::listing::{Asked, Fenced, Sections, status_text, status_xml};
+use lockstep_engine::listing::{FencingEvent, Sections, StatusContext, status_text, status_xml};
 use lockstep_engine::parse::Document;
 
 use crate::cli::shared::arguments::{OutputAs, Target};
@@ -171,7 +171,7 @@ pub(crate) fn as_crm_mon(
     let cib = &cib;
     let leader = status.controller.leader_node.as_deref();
     let fenced: Vec<_> = status.fencing.iter().rev().map(fenced).collect();
-    let asked = Asked {
+    let asked = StatusContext {
         request: "crm_mon -1 --output-as=xml",
         fenced: &fenced,
         stack: "lockstep",
@@ -188,9 +188,9 @@ pub(crate) fn as_crm_mon(
 }
 
 /// A fencing in `crm_mon`'s terms, requested by the leader.
-pub(crate) fn fenced(record: &FencingText) -> Fenced {
+pub(crate) fn fenced(record: &FencingText) -> FencingEvent {
     let FencingText { at, target, action, by, succeeded, detail, .. } = record;
-    Fenced {
+    FencingEvent {
         action: action.clone(),
         target: target.clone(),
         client: "lockstep".to_owned(),

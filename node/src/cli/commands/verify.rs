@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_engine::Severity;
-use lockstep_engine::listing::answer_to_program;
+use lockstep_engine::listing::result_xml;
 use lockstep_engine::parse::Document;
 use lockstep_engine::verify::{self, Finding, Importance, Verification};
 
@@ -109,7 +109,7 @@ pub(crate) fn run(args: &Args) -> Outcome {
                 Err(Failure { exit, message }) => (Err(Failure::new(exit, "")), vec![message]),
             };
             let code = outcome.as_ref().map_or_else(|failure| failure.exit, |()| Exit::Ok);
-            let answer = answer_to_program(&output::request(), code as i32, &lines);
+            let answer = result_xml(&output::request(), code as i32, &lines);
             output::print_to(args.output_to.as_deref(), &answer)?;
             outcome
         }

@@ -6,7 +6,7 @@ use clap::{ArgAction, Parser};
 use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::types::{FenceAction, ForgetFencingsRequest};
-use lockstep_engine::listing::{Asked, Fenced};
+use lockstep_engine::listing::{FencingEvent, StatusContext};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::interval_ms;
 use lockstep_model::edit;
@@ -308,7 +308,7 @@ fn history(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
         return answer.tell(&times.collect::<String>(), |answer| events(answer, &shown));
     }
     let zone = clock::zone();
-    let asked = Asked {
+    let asked = StatusContext {
         request: "",
         stack: "",
         leader: None,
@@ -321,7 +321,7 @@ fn history(arguments: &Args, node: &str, answer: &mut Answer) -> Outcome {
 }
 
 /// Fencings for programs.
-fn events(answer: &mut Answer, shown: &[&Fenced]) {
+fn events(answer: &mut Answer, shown: &[&FencingEvent]) {
     let (zone, count) = (clock::zone(), shown.len().to_string());
     let attributes = [("name", "fencing history"), ("count", count.as_str())];
     answer.within("list", &attributes, |answer| {

@@ -10,7 +10,9 @@ use clap::{ArgAction, CommandFactory, Parser};
 use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::types::Status;
-use lockstep_engine::listing::{Asked, Fenced, Look, Page, Section, page_text, page_xml};
+use lockstep_engine::listing::{
+    DisplayOptions, FencingEvent, Page, Section, StatusContext, page_text, page_xml,
+};
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::attributes;
 
@@ -208,7 +210,7 @@ fn show(arguments: &Args, store: &Store) -> Result<String, Failure> {
             (noted("cluster-infrastructure"), noted("dc-version"))
         }
     };
-    let asked = Asked {
+    let asked = StatusContext {
         request: &request,
         fenced: &fenced,
         stack,
@@ -266,7 +268,7 @@ fn add_features(cib: &mut Document) {
 }
 
 /// The fencings, the latest first.
-pub(super) fn fenced(status: &Status) -> Vec<Fenced> {
+pub(super) fn fenced(status: &Status) -> Vec<FencingEvent> {
     status.fencing.iter().rev().map(status::fenced).collect()
 }
 
@@ -331,7 +333,7 @@ fn page(arguments: &Args) -> Result<Page<'_>, Failure> {
     });
     Ok(Page {
         sections,
-        look: Look {
+        look: DisplayOptions {
             by_node: arguments.group_by_node,
             brief: arguments.brief,
             inactive: arguments.inactive,

@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use lockstep_daemon::api::types::{Drills, Events, Status};
+use lockstep_daemon::host::config::Timers;
 use lockstep_engine::state::digest::Digest;
-use lockstep_node::config::Timers;
-use lockstep_node::http::types::{Drills, Events, Status};
-use lockstep_node::local_cluster::cluster::{LocalClusterConfig, built_in};
+use lockstep_node::cli::local_cluster::cluster::{LocalClusterConfig, built_in};
 use serde::de::DeserializeOwned;
 
 use super::{ends, has};

@@ -4,9 +4,9 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use lockstep_node::config::Timers;
-use lockstep_node::local_cluster::LocalCluster;
-use lockstep_node::local_cluster::cluster::LocalClusterConfig;
+use lockstep_daemon::host::config::Timers;
+use lockstep_node::cli::local_cluster::LocalCluster;
+use lockstep_node::cli::local_cluster::cluster::LocalClusterConfig;
 
 use super::{command, ensure, program_path, text, wait_for};
 

@@ -11,9 +11,9 @@ use std::process::{Child, Command};
 
 use lockstep_base::lock;
 use lockstep_base::process::Process;
-use lockstep_node::config::Timers;
-use lockstep_node::http::types::{NodeStatus, Status};
-use lockstep_node::local_cluster::cluster::LocalClusterConfig;
+use lockstep_daemon::api::types::{NodeStatus, Status};
+use lockstep_daemon::host::config::Timers;
+use lockstep_node::cli::local_cluster::cluster::LocalClusterConfig;
 
 use super::{TestCluster, ensure, program_path, text, wait_for};
 

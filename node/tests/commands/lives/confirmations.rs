@@ -1,6 +1,6 @@
 //! Machines that an operator says are down.
 
-use lockstep_node::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 use crate::harness::machines::{Machines, Setup, pair};
 

@@ -1,6 +1,6 @@
 //! Nodes that leave the cluster, or fail to.
 
-use lockstep_node::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 use crate::harness::machines::{DB, Machines, Setup};
 use crate::harness::text;

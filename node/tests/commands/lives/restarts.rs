@@ -1,6 +1,6 @@
 //! An executor that is ended and started again, while its machine and its services keep running.
 
-use lockstep_node::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 use crate::harness::machines::{Machines, Setup, pair};
 

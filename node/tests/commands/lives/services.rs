@@ -1,6 +1,6 @@
 //! Faults around one service: it never runs twice, and it comes back.
 
-use lockstep_node::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 use crate::harness::machines::{DB, Machines, Setup, pair};
 use crate::harness::{ensure, wait_for};

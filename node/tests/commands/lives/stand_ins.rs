@@ -5,7 +5,7 @@
 use std::fs;
 use std::process::Command;
 
-use lockstep_node::config::Timers;
+use lockstep_daemon::host::config::Timers;
 
 use crate::harness::machines::{DB, Machines, Setup, pair, read, write_program};
 use crate::harness::skip;

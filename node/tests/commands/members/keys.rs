@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use lockstep_node::clock::date_and_time;
-use lockstep_node::security::renew;
+use lockstep_base::clock::date_and_time;
+use lockstep_daemon::host::security::renew;
 
 use super::*;
 

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use lockstep_consensus::names;
 use lockstep_consensus::tls::ANY_MEMBER;
-use lockstep_node::fabric::{self, Greeter, GreetingError, Hello};
-use lockstep_node::security::NODES;
+use lockstep_daemon::host::fabric::{self, Greeter, GreetingError, Hello};
+use lockstep_daemon::host::security::NODES;
 
 use super::*;
 

@@ -6,8 +6,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use lockstep_node::agent::{Agents, FENCE, Operation, Outcome, ResultCode, Run, Services, Site};
-use lockstep_node::orders::TARGET;
+use lockstep_daemon::host::agent::{
+    Agents, FENCE, Operation, Outcome, ResultCode, Run, Services, Site,
+};
+use lockstep_model::orders::TARGET;
 
 /// Timeout for actions that are to end in time.
 const TIMEOUT_MS: u64 = 60_000;

@@ -9,7 +9,7 @@ use lockstep_daemon::analysis::problems::Problem;
 use lockstep_daemon::api::types::ResourceStatus;
 use lockstep_daemon::host::agent::{FENCE, Operation};
 use lockstep_engine::Severity;
-use lockstep_engine::action::Task;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::status;
 
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::plans::action::{ends_service, meta, resource};

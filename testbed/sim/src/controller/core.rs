@@ -5,7 +5,8 @@ use lockstep_daemon::host::agent::FENCE;
 use lockstep_daemon::host::executor::{FromExecutor, ToExecutor, Work};
 use lockstep_daemon::host::fabric::FromController;
 use lockstep_model::cluster::event::What;
-use lockstep_model::controller::{ConnectionId, ControllerError, Effect, Input, Joined};
+use lockstep_model::controller::{ControllerError, Effect, Input, Joined};
+use lockstep_model::orders::ConnectionId;
 use lockstep_model::orders::tenure::Tenure;
 
 use super::super::bugs::Bug;

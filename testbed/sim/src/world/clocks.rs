@@ -1,6 +1,6 @@
 //! The clocks of machines, which run at different speeds and may show different dates.
 
-use lockstep_model::controller::Moment;
+use lockstep_base::moment::Moment;
 
 use super::super::cib::EPOCH;
 use super::{MachineId, World};

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use lockstep_consensus::names;
-use lockstep_node::local_cluster::{LocalCluster, cluster};
+use lockstep_node::cli::local_cluster::{LocalCluster, cluster};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufStream};
 use tokio::net::TcpStream;
 use tokio::time::Instant;

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
 use lockstep_consensus::names;
-use lockstep_node::clock::Clock;
-use lockstep_node::security::files::{Files, found};
+use lockstep_daemon::host::security::files::{Files, found};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::Instant;

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use lockstep_consensus::runtime::{self, Event, Handle, RuntimeConfig};
-use lockstep_node::security::files::Files;
+use lockstep_daemon::host::security::files::Files;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 

@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 use nix::sys::signal::Signal;
 
 use super::{Figure, median};

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::time::Duration;
 
-use lockstep_node::agent::bundled::{Phase, Testimony};
+use lockstep_daemon::host::agent::bundled::{Phase, Testimony};
 
 /// Pause before the end of the file is read again. Calls carry their own times.
 const PAUSE: Duration = Duration::from_millis(50);

@@ -4,13 +4,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use lockstep_node::config::Timers;
-use lockstep_node::http::client::Client;
-use lockstep_node::http::types::Status;
-use lockstep_node::local_cluster::LocalCluster;
-use lockstep_node::local_cluster::cluster::LocalClusterConfig;
-use lockstep_node::lock;
-use lockstep_node::process::Process;
+use lockstep_base::lock;
+use lockstep_base::process::Process;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::Status;
+use lockstep_daemon::host::config::Timers;
+use lockstep_node::cli::local_cluster::LocalCluster;
+use lockstep_node::cli::local_cluster::cluster::LocalClusterConfig;
 
 use super::subject::{PAUSE, Subject};
 use super::{Size, cib};

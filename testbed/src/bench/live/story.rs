@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use lockstep_node::agent::bundled::{Phase, Testimony};
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
+use lockstep_daemon::host::agent::bundled::{Phase, Testimony};
 
 use super::calls::Calls;
 use super::subject::Subject;

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 
 use crate::live::hosts::host::{Off, Unit};
 use crate::live::hosts::{Machines, system};

@@ -169,7 +169,7 @@ impl Wiring {
 
     /// A slow switch; the testbed's end is not waited for.
     fn wait(&self, delay_ms: u64) -> io::Result<()> {
-        let clock = lockstep_node::clock::Clock::start();
+        let clock = lockstep_base::clock::Clock::start();
         while !clock.until_ms(delay_ms).is_zero() {
             if !self.may_boot() {
                 return Err(io::Error::other("the testbed ends"));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 
 /// Runs a program; returns what it printed.
 ///

@@ -3,9 +3,9 @@
 //! Every change also sets a node attribute of its own, by which it is recognised. It names the
 //! version from which it was made, so that a repeated change cannot undo another.
 
+use lockstep_daemon::api::client::{Client, ClientError};
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_node::cluster::{attributes, status};
-use lockstep_node::http::client::{Client, ClientError};
+use lockstep_model::cluster::{attributes, status};
 
 use super::schedule::{NODES, Work};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use lockstep_daemon::api::types::Status;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_node::http::types::Status;
-use lockstep_node::local_cluster::LocalCluster;
-use lockstep_node::local_cluster::evidence::Evidence;
+use lockstep_node::cli::local_cluster::LocalCluster;
+use lockstep_node::cli::local_cluster::evidence::Evidence;
 
 use super::Broken;
 use super::change::{Attempt, Change};

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use lockstep_engine::parse::Document;
-use lockstep_node::cluster::status;
+use lockstep_model::cluster::status;
 
 #[cfg(test)]
 mod tests;

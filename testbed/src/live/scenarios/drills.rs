@@ -1,7 +1,7 @@
 //! Asks for a drill, lets the same failure really happen, and compares: the services and their order exactly, the times
 //! within a third. That takes a machine with processor time to spare.
 
-use lockstep_node::http::types::Drill;
+use lockstep_daemon::api::types::Drill;
 
 use super::cib::{self, DATABASE, SHOP_MEMBERS, STORE};
 use super::story::{Broken, SETTLES_WITHIN, Story, Told, ensure};

@@ -6,15 +6,15 @@
 
 use std::time::Duration;
 
+use lockstep_base::hex::hex;
+use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::types::{ProgressText, SavedPlanText};
 use lockstep_engine::graph::{GraphActionKind, Synapse};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
-use lockstep_node::cluster::command::VERSION;
-use lockstep_node::cluster::policy::Policy;
-use lockstep_node::hex::hex;
-use lockstep_node::http::client::Client;
-use lockstep_node::http::types::{ProgressText, SavedPlanText};
-use lockstep_node::policy::Engine;
+use lockstep_model::cluster::command::VERSION;
+use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::policy::Engine;
 
 use super::story::Story;
 use crate::record::report::chronicle::Kind;

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use std::sync::MutexGuard;
 use std::time::Duration;
 
-use lockstep_node::clock::Clock;
-use lockstep_node::http::client::Client;
+use lockstep_base::clock::Clock;
+use lockstep_daemon::api::client::Client;
 use nix::sys::signal::Signal;
 
 use super::cib;

@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use lockstep_base::clock::Clock;
+use lockstep_daemon::api::client::{Client, ClientError};
+use lockstep_daemon::api::types::{AttributeRequest, ConfigAnswer, LifetimeText};
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_node::clock::Clock;
-use lockstep_node::cluster::{attributes, status};
-use lockstep_node::http::client::{Client, ClientError};
-use lockstep_node::http::types::{AttributeRequest, ConfigAnswer, LifetimeText};
+use lockstep_model::cluster::{attributes, status};
 
 use crate::base::random::Random;
 use crate::record::checkers::linearizable::{Call, Operation, Value};

@@ -1,8 +1,8 @@
 //! Applies the [check of exclusive resources](exclusive) to the records of hosts.
 
-use lockstep_node::local_cluster::exclusive::{self, Event, EventKind};
-pub use lockstep_node::local_cluster::exclusive::{Exclusive, Violation};
-use lockstep_node::orders::ResultCode;
+use lockstep_model::orders::ResultCode;
+use lockstep_node::cli::local_cluster::exclusive::{self, Event, EventKind};
+pub use lockstep_node::cli::local_cluster::exclusive::{Exclusive, Violation};
 
 use crate::record::witness::Testimony;
 

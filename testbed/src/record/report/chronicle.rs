@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use lockstep_node::clock::Clock;
+use lockstep_base::clock::Clock;
 use serde::{Deserialize, Serialize};
 
 use crate::base::output::say;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::plans::action::{is_on_connection, resource};
 use lockstep_model::cluster::{Cluster, base_name};

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_engine::state::digest::{current_digests, unfencing};
 use lockstep_engine::time::Timestamp;
+use lockstep_engine::world::parameters::{current_digests, unfencing};
 use lockstep_engine::{Cluster, constraint, places};
 use lockstep_model::cluster::attributes;
 use lockstep_model::cluster::plans::policy::guarded;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::{OnFail, Role, Variant};
 use lockstep_engine::explain::{
     Ban, Candidate, Colocated, Demand, Influence, Link, NodeVerdict, OrderLoop,
@@ -11,6 +10,7 @@ use lockstep_engine::explain::{
 use lockstep_engine::id::{ActionId, ResourceId};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::nodes::unsteady::is_relieved;
 use lockstep_model::cluster::status::has_left_in_order;
 use lockstep_model::edit;

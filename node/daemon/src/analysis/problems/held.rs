@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
-use lockstep_engine::action::Task;
 use lockstep_engine::explain::Step;
 use lockstep_engine::id::{ActionId, ResourceId};
+use lockstep_engine::task::Task;
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::base_name;
 

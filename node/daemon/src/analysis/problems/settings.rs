@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use lockstep_base::text::{listed, some_of};
-use lockstep_engine::action::{Need, Task};
 use lockstep_engine::config::{Role, Variant};
 use lockstep_engine::id::{ActionId, ResourceId};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::task::{Need, Task};
 use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
 use lockstep_model::cluster::status;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::Severity;
-use lockstep_engine::action::Task;
 use lockstep_engine::id::ActionId;
+use lockstep_engine::task::Task;
 
 use super::{Overview, Problem, Seen};
 

@@ -1,7 +1,7 @@
 //! Translates events into alerts in Pacemaker's terms.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::exit_text;
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::plans::action::{expected_code, interval_ms, parameter};

@@ -76,9 +76,6 @@ pub struct ExecutorSettings {
     pub heartbeat: Heartbeat,
 }
 
-/// The same by its first name.
-pub type Settings = ExecutorSettings;
-
 /// Why an executor did not start, or could not go on.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {

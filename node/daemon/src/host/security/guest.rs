@@ -18,28 +18,13 @@ use super::files::Files;
 use super::join::{Doorkeeper, JoinError, Node, Welcome};
 use crate::host::blocking::may_block;
 use crate::host::config::{AgentSettings, Config};
-use crate::host::fabric::peer_request::{BodyError, Decoded, PeerRequest};
+use crate::host::fabric::peer_request::{GuestRequest, PeerRequest};
 use crate::host::fabric::{Answer, Asked};
-
-pub use crate::host::fabric::peer_request::GuestRequest as Request;
 
 /// The node's folder as the container sees it.
 pub const FOLDER: &str = "/var/lib/lockstep";
 /// Its configuration file there.
 pub const CONFIG: &str = "lockstep.toml";
-
-impl Request {
-    /// The request in what an executor asks, if it is one; an error if that cannot be read.
-    ///
-    /// Only kept because it was released. Controllers match on `PeerRequest`.
-    pub fn of(asked: &Asked) -> Option<Result<Self, codec::CodecError>> {
-        match PeerRequest::decode(asked.clone()) {
-            Decoded::Peer(PeerRequest::Guest(request)) => Some(Ok(request)),
-            Decoded::Malformed(BodyError::Guest(error)) => Some(Err(error)),
-            _ => None,
-        }
-    }
-}
 
 /// A controller's answer.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -56,7 +41,7 @@ impl Doorkeeper {
     /// If the cluster's authority cannot be used.
     pub fn admit_guest(
         &self,
-        request: &Request,
+        request: &GuestRequest,
         node: &str,
         all: BTreeMap<NodeId, (String, String)>,
         now: i64,
@@ -82,7 +67,7 @@ pub async fn furnish<A: Future<Output = Result<Vec<u8>, String>>>(
 ) -> Result<(), JoinError> {
     let here = |error: &dyn std::fmt::Display| JoinError::Here(error.to_string());
     let key = KeyPair::generate().map_err(|error| here(&error))?;
-    let request = Request { container: container.to_owned(), key: key.public().0 };
+    let request = GuestRequest { container: container.to_owned(), key: key.public().0 };
     let answer = ask(PeerRequest::Guest(request).encode()).await.map_err(JoinError::Refused)?;
     let Admitted { node, welcome } = codec::decode(&answer).map_err(|error| here(&error))?;
     may_block(|| {

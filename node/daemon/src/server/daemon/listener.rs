@@ -25,12 +25,12 @@ use tokio_rustls::TlsStream;
 
 use self::access::{Applicant, Restrictions};
 use crate::host::fabric::address_book::announce;
-use crate::host::fabric::peer_request::{Decoded, PeerRequest};
+use crate::host::fabric::peer_request::{Decoded, GuestRequest, PeerRequest};
 use crate::host::fabric::{
     self, Answer, FromController, Greeter, GreetingError, Heartbeat, Link, ToController, Welcome,
 };
 use crate::host::security::join::Doorkeeper;
-use crate::host::security::{guest, node_name};
+use crate::host::security::node_name;
 use crate::server::driver::handle::{CoreHandle, Message};
 use crate::server::driver::membership::{self, Membership};
 use crate::server::driver::proposer::{self, NotProposed};
@@ -298,7 +298,7 @@ fn answer(
 }
 
 /// Lets the node in a container in, if the plan in force has the asking node start that.
-async fn admit_guest(host: &str, request: guest::Request, about: &About) -> Answer {
+async fn admit_guest(host: &str, request: GuestRequest, about: &About) -> Answer {
     let (container, on) = (request.container.clone(), host.to_owned());
     let found = about.core.ask(move |view| view.cluster().guest_to_begin(&container, &on)).await;
     let container = &request.container;

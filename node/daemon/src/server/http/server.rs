@@ -55,23 +55,8 @@ pub(super) fn max_connections() -> usize {
     usize::try_from((descriptors / 4).min(MOST)).unwrap_or(MAX_CONNECTIONS)
 }
 
-/// Serves requests without end.
-pub async fn serve(listener: TcpListener, core: CoreHandle, membership: Membership) {
-    serve_with_later_page(listener, std::future::pending(), core, membership).await;
-}
-
-/// The same, including those of browsers on other machines.
-pub async fn serve_with_page(
-    listener: TcpListener,
-    (page, login): (TcpListener, Login),
-    core: CoreHandle,
-    membership: Membership,
-) {
-    serve_with_later_page(listener, std::future::ready((page, login)), core, membership).await;
-}
-
-/// The same, but those browsers are served once their port is open.
-pub(crate) async fn serve_with_later_page(
+/// Serves requests without end. Browsers on other machines are served once their port is open.
+pub(crate) async fn serve(
     listener: TcpListener,
     page: impl Future<Output = (TcpListener, Login)>,
     core: CoreHandle,

@@ -1,7 +1,7 @@
 //! Tells the ledger what results and the lives of nodes prove.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::Claims;
 use crate::cluster::cib::Cib;

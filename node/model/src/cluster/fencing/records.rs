@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use bincode::{Decode, Encode};
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::Fencing;
 use super::devices::{Configured, disabled_fence_devices};

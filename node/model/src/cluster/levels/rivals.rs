@@ -10,9 +10,9 @@
 //! - It takes a primary for a replica, because a failed probe has replaced that mark.
 //! - The members of a cloned group run on different nodes, and one of them cannot be stopped.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{is_on, meta};

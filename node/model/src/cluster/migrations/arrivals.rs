@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::Migrations;
 use super::survivors::has_survivor;

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::Graph;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 
 use super::inquiries::Inquiries;
 use crate::cluster::plans::action::meta;

@@ -16,9 +16,9 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 

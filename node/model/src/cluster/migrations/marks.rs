@@ -2,11 +2,11 @@
 //!
 //! Each mark is a transient attribute of the resource's node, and ends with a cleanup. The engine reads the first kind.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::assign::STAYS;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
 use serde::de::DeserializeOwned;

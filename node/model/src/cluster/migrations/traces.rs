@@ -13,9 +13,9 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::Occupancy;
 use crate::cluster::life::{Life, Phase};

@@ -1,8 +1,8 @@
 //! Queries about one action of a graph.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, GraphPrimitive, NodeRef};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 
 use crate::cluster::status::{self, failures};
 use crate::orders::{AgentName, FENCE, Report};

@@ -6,9 +6,9 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::action::resource;
 use super::transition::Transition;

@@ -12,9 +12,9 @@ mod tests;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::task::Task;
 
 use super::Plans;
 use super::action::{changes_role, is_probe};

@@ -2,8 +2,8 @@
 //!
 //! No `match` here has a default arm, so a new task of the engine does not compile until it has its row.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::action::{interval_ms, meta};
 use crate::orders::Outcome;

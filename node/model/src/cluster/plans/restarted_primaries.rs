@@ -3,8 +3,8 @@
 //! If an ordering or an unfencing causes the restart, the engine takes the instance to be promoted afterwards, as Pacemaker
 //! does. Its monitor would then fail, and so would the services that need it. A new plan after the demotion promotes it.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::Plans;
 use super::action::{expected_code, is_on, resource};

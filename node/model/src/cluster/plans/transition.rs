@@ -13,8 +13,8 @@ mod ready;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 pub(crate) use self::candidates::Candidates;

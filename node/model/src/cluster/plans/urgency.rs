@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 
 use crate::cluster::plans::action::{ends_service, interval_ms, resource};
 use crate::cluster::status::{attributes, base_name, failures};

@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{changes_role, resource};

@@ -1,7 +1,7 @@
 //! What keeps an action from being carried out until a node is back or fenced. The graph does not show it.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use crate::cluster::Cluster;
 use crate::cluster::claims::request_of;

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::boolean;
 
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{expected_code, is_on, meta, resource};
+use crate::cluster::plans::action::{expected_code, meta, resource};
 use crate::cluster::plans::dependence;
 use crate::cluster::plans::policy::ActionResult;
 use crate::cluster::plans::transition::{Progress, Transition};
@@ -100,23 +100,6 @@ impl Cluster {
             .collect()
     }
 
-    /// The actions under way that delay the shutdown of a node: those on the node itself, and those elsewhere that
-    /// its own have to wait for.
-    pub fn delaying_shutdown_of(&self, node: &str) -> Vec<PendingAction> {
-        let Some(transition) = &self.plans.transition else {
-            return Vec::new();
-        };
-        let is_here = |synapse: u32| is_on(transition.action(synapse), node);
-        let synapses = (0u32..).zip(&transition.graph.synapses);
-        let mut shutdowns = synapses
-            .filter(|(at, synapse)| is_here(*at) && synapse.action.to_task() == Task::Shutdown);
-        let shutdown = shutdowns.next().map(|(at, _)| at);
-        let mut before = shutdown.map(|at| transition.all_before(at)).unwrap_or_default();
-        before.extend(shutdown.and_then(|at| transition.withheld().get(&at)));
-        let delaying = transition.under_way().filter(|at| is_here(*at) || before.contains(at));
-        delaying.map(|at| pending(transition, at)).collect()
-    }
-
     /// Configuration and status, in which each operation that is under way has an entry.
     pub fn cib_with_pending(&self) -> Document {
         let mut cib = self.cib.xml.clone();
@@ -161,8 +144,7 @@ fn leaves_entry(action: &GraphAction) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::cluster::testing::{Rig, Scripted, cluster_step, graph, step};
-    use crate::orders::OrderKey;
+    use crate::cluster::testing::{Rig, Scripted, cluster_step, graph};
 
     #[test]
     fn a_shutdown_does_not_wait_for_a_fencing_that_keeps_failing() {
@@ -173,27 +155,5 @@ mod tests {
             assert_eq!(rig.cluster().actions_under_way().len(), awaited, "plan {transition}");
             rig.report("n2", (transition, 1), 1).unwrap();
         }
-    }
-
-    #[test]
-    fn a_shutdown_waits_for_stops_there_and_for_those_that_come_before_them() {
-        let policy = Scripted::new(vec![graph(&[
-            step("app_stop_0", "n2", &[]),
-            step("db_stop_0", "n1", &[0]),
-            cluster_step("do_shutdown", "n1", &[1]),
-            step("other_start_0", "n2", &[]),
-        ])]);
-        let mut rig = Rig::ready(&policy);
-        rig.plan();
-        let delaying = |rig: &Rig, node: &str| {
-            let pending = rig.cluster().delaying_shutdown_of(node).into_iter();
-            pending.map(|action| (action.key.action, action.timeout_ms)).collect::<Vec<_>>()
-        };
-        assert_eq!(delaying(&rig, "n1"), [(1, Some(20_000))]);
-        rig.report("n2", (1, 1), 0).unwrap();
-        assert_eq!(delaying(&rig, "n1"), [(2, Some(20_000))]);
-        rig.report("n1", (1, 2), 0).unwrap();
-        let key = OrderKey { transition: 1, action: 3 };
-        assert_eq!(rig.cluster().delaying_shutdown_of("n1")[0].key, key);
     }
 }

@@ -1,9 +1,9 @@
 //! Actions that are changing services now. A new configuration does not stop them, so a preview begins after them.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 
 use crate::cluster::plans::action::expected_code;
 use crate::cluster::{Cluster, status};

@@ -3,7 +3,7 @@
 //! The entry of a demotion replaces that of the start or promotion, and has the configured parameters. The engine would
 //! then never notice that the replica runs with other ones.
 
-use lockstep_engine::action::DIGESTS_OF;
+use lockstep_engine::act::DIGESTS_OF;
 use lockstep_engine::parse::Document;
 
 use super::history::{Entry, entry_by_id, resource_history};

@@ -12,8 +12,8 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;

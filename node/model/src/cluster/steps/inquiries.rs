@@ -1,8 +1,8 @@
 //! Ends an inquiry, and corrects the histories of a resource that was found on exactly one node.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;

@@ -4,8 +4,8 @@
 //! data. A probe would call that "not running". So the service counts as active and failed, and is stopped first. This
 //! is not held against the node: the fail count stays as it is.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::ActionResult;

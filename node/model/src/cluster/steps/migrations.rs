@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use crate::cluster::event::What;
 use crate::cluster::fencing::devices::may_outlive;

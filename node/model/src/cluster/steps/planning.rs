@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::SharedText;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use super::corrections::NextPlan;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::task::Task;
 
 use super::expiry::{expiry_reason, unhandled_failures};
 use crate::cluster::event::What;

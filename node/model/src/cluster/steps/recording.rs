@@ -4,9 +4,9 @@
 
 use std::borrow::Cow;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::interrupted::record_interruption;
 use super::probes::suspect_service_of;

@@ -1,7 +1,7 @@
 //! Takes in reports, and applies results to the plans. [`super::recording`] writes them to the status.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use crate::cluster::event::{self, What};
 use crate::cluster::fencing::self_fencing::reset_report;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::task::Task;
 
 use crate::cluster::cib::Cib;
 use crate::cluster::nodes::Nodes;

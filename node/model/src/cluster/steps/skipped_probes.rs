@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::Graph;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;

@@ -2,7 +2,6 @@
 
 use super::results::upgraded;
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::event::What;
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up, step};
 use crate::cluster::{Refusal, attributes, status};
 
@@ -35,17 +34,6 @@ fn a_node_that_returns_before_the_result_of_its_shutdown_is_still_expected() {
         rig.report("n1", (1, 1), 0).unwrap();
         assert_eq!(status::is_expected(rig.cluster().cib(), "n1"), has_returned);
     }
-}
-
-#[test]
-#[expect(deprecated, reason = "it was released")]
-fn a_node_that_leaves_while_it_is_to_be_fenced_keeps_its_watchdog() {
-    let mut rig = Rig::ready(&Scripted::new(vec![graph(&[cluster_step("stonith", "n2", &[])])]));
-    let left = What::NodeLost { node: "n2".into(), clean: true };
-    assert!(rig.cluster().releases_watchdog(&left, "n2"));
-    assert!(!rig.cluster().releases_watchdog(&left, "n1"));
-    rig.plan();
-    assert!(!rig.cluster().releases_watchdog(&left, "n2"));
 }
 
 #[test]

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::plans::policy::guarded;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::{Dispatch, Next, Wait};
 use crate::cluster::fencing::records::POSTPONED;

@@ -3,8 +3,9 @@ use std::sync::Arc;
 use crate::cluster::command::{Command, VERSION};
 use crate::cluster::levels::versions::{FIRST, OLDEST_RUNNING};
 use crate::controller::testing::{Sim, settings};
-use crate::controller::{ByHand, Controller, Effect, Input, Moment, Patience};
+use crate::controller::{ByHand, Controller, Effect, Input, Patience};
 use crate::policy::Engine;
+use lockstep_base::moment::Moment;
 
 /// A group of three at this level. The second controller knows this version, and the third has not started.
 fn group(level: u16, version: u16) -> Sim {

@@ -4,8 +4,8 @@
 //! the first monitor. Until then, a plan would give the role back to the node with the older data. Waiting is safe,
 //! because the rest of the cluster cannot tell it from a slow start.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::GraphAction;
+use lockstep_engine::task::Task;
 
 use super::Following;
 use crate::cluster::Cluster;

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::action::Task;
 use lockstep_engine::config::{Agent, Variant};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use super::Goal;

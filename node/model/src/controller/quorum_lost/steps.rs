@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::Changed;
 use crate::cluster::plans::action::{instance, interval_ms, is_on};

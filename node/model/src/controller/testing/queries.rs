@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{Sim, settings};
-use crate::controller::{Controller, Input, Moment};
+use crate::controller::{Controller, Input};
 use crate::executor::Record;
 use crate::orders::{ConnectionId, TARGET};
+use lockstep_base::moment::Moment;
 
 impl Sim {
     pub fn now(&self) -> Moment {

@@ -64,14 +64,3 @@ fn a_resource_keeps_what_its_agent_needs() {
         Err("g consists of several resources: change one of a, b".to_owned())
     );
 }
-
-#[test]
-fn only_new_parameters_are_looked_at() {
-    let document = |text: &str| Document::parse(text.as_bytes(), &Limits::default());
-    let old = document(CIB).expect("it is XML");
-    let new = document(&CIB.replace(r#"name="old""#, r#"name="new""#)).expect("it is XML");
-    assert_eq!(added_parameters(&old, &old), []);
-    let added = added_parameters(&old, &new);
-    assert_eq!(added.len(), 1);
-    assert_eq!((added[0].id.as_str(), added[0].names.as_slice()), ("db", &["new".to_owned()][..]));
-}

@@ -6,7 +6,9 @@ use lockstep_base::clock::{self, Clock};
 use lockstep_base::exit::Exit;
 use lockstep_engine::config::{self, ResolveError, Variant};
 use lockstep_engine::id::ResourceId;
-use lockstep_engine::listing::{self, Asked, Look, Page, Section, page_text, page_xml};
+use lockstep_engine::listing::{
+    self, DisplayOptions, Page, Section, StatusContext, page_text, page_xml,
+};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::{Cluster, schema};
 use lockstep_model::cluster::view::{self, Activities, Role};
@@ -89,8 +91,14 @@ fn unreadable(error: impl std::fmt::Display) -> Failure {
     Failure::new(Exit::Config, error)
 }
 
-fn look<'a>(all: &'a super::Args, resource: Option<&'a str>) -> Look<'a> {
-    Look { inactive: true, no_nodes: true, node: all.node.as_deref(), resource, ..Look::default() }
+fn look<'a>(all: &'a super::Args, resource: Option<&'a str>) -> DisplayOptions<'a> {
+    DisplayOptions {
+        inactive: true,
+        no_nodes: true,
+        node: all.node.as_deref(),
+        resource,
+        ..DisplayOptions::default()
+    }
 }
 
 /// Lists a resource, or all of them.
@@ -103,9 +111,11 @@ pub(super) fn list(all: &super::Args, resource: Option<&str>, answer: &mut Answe
 }
 
 /// Calls a function with what listings need to know besides the CIB.
-fn with_context<T>(read: impl FnOnce(&Asked<'_>) -> Result<T, ResolveError>) -> Result<T, Failure> {
+fn with_context<T>(
+    read: impl FnOnce(&StatusContext<'_>) -> Result<T, ResolveError>,
+) -> Result<T, Failure> {
     let zone = clock::zone();
-    let asked = Asked {
+    let asked = StatusContext {
         request: "",
         stack: "lockstep",
         leader: None,
@@ -116,16 +126,16 @@ fn with_context<T>(read: impl FnOnce(&Asked<'_>) -> Result<T, ResolveError>) -> 
     read(&asked).map_err(unreadable)
 }
 
-fn page(look: Look<'_>) -> Page<'_> {
+fn page(look: DisplayOptions<'_>) -> Page<'_> {
     Page { sections: BTreeSet::from([Section::Resources]), look, ..Page::default() }
 }
 
-fn listing(cib: &Document, look: Look<'_>) -> Result<String, Failure> {
+fn listing(cib: &Document, look: DisplayOptions<'_>) -> Result<String, Failure> {
     with_context(|asked| page_text(cib, asked, &page(look)))
 }
 
 /// The same as elements for programs.
-pub(super) fn elements(cib: &Document, look: Look<'_>) -> Result<String, Failure> {
+pub(super) fn elements(cib: &Document, look: DisplayOptions<'_>) -> Result<String, Failure> {
     let mut document = with_context(|asked| page_xml(cib, asked, &page(look)))?;
     installed::fit(&mut document);
     let mut text = String::new();
@@ -145,8 +155,8 @@ pub(super) fn state(all: &super::Args, cib: &Document, id: &str) -> Result<Strin
 }
 
 /// One resource, with its nodes.
-pub(super) fn shown<'a>(all: &'a super::Args, id: &'a str) -> Look<'a> {
-    Look { no_nodes: false, ..look(all, Some(id)) }
+pub(super) fn shown<'a>(all: &'a super::Args, id: &'a str) -> DisplayOptions<'a> {
+    DisplayOptions { no_nodes: false, ..look(all, Some(id)) }
 }
 
 fn raw(all: &super::Args, answer: &mut Answer) -> Outcome {

@@ -1,7 +1,7 @@
 //! Tests of changes to the built-in cluster.
 
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_node::local_cluster::cluster;
+use lockstep_node::cli::local_cluster::cluster;
 
 use super::super::schedule::{NODES, RESOURCES, Work};
 use super::Change;

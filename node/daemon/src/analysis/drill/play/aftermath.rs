@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::base_name;
 use lockstep_model::operation::Step;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 use lockstep_model::checks::Verdict;
 use lockstep_model::cluster::fencing::self_fencing::is_switching_off;
 use lockstep_model::cluster::nodes::unsteady::disk_mark;

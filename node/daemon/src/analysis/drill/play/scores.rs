@@ -1,7 +1,7 @@
 //! Stands in for the promotion scores that agents would set.
 
-use lockstep_engine::action::Task;
 use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
 use lockstep_model::cluster::attributes;
 
 use super::Play;

@@ -9,6 +9,7 @@ use tokio::sync::mpsc;
 use super::*;
 use crate::host::agent::{AgentName, Services};
 use crate::host::config::{Config, Timers};
+use crate::host::fabric::peer_request::{Decoded, PeerRequest};
 use crate::host::fabric::{Answer, ToController};
 use crate::host::security::files::Files;
 use crate::host::security::join::Doorkeeper;
@@ -44,8 +45,9 @@ async fn let_in(home: &Path, relay: &Relay, questions: &mut mpsc::Receiver<ToCon
     let Some(ToController::Ask { number, asked }) = questions.recv().await else {
         panic!("a controller is asked");
     };
-    let request = guest::Request::of(&asked).expect("it is this question");
-    let request = request.expect("it can be read");
+    let Decoded::Peer(PeerRequest::Guest(request)) = PeerRequest::decode(asked) else {
+        panic!("a guest asks to be admitted");
+    };
     assert_eq!(request.container, "web-podman-0");
     let doorkeeper =
         Doorkeeper { cluster: "c".into(), files: Files::of(home), timers: Timers::default() };

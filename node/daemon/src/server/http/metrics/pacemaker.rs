@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::listing::{Asked, status_xml};
+use lockstep_engine::listing::{StatusContext, status_xml};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::{Timestamp, Zone};
 use lockstep_engine::value::boolean;
@@ -27,7 +27,7 @@ pub(super) fn write(page: &mut Page, seen: &Seen, cib: &Document, now: Timestamp
 }
 
 pub(super) fn of_cib(page: &mut Page, leader: Option<&str>, cib: &Document, now: Timestamp) {
-    let asked = Asked {
+    let asked = StatusContext {
         request: "",
         stack: "lockstep",
         leader: leader.map(|name| (name, env!("CARGO_PKG_VERSION"))),
@@ -296,7 +296,7 @@ mod tests {
     #[test]
     fn a_clone_of_a_group_is_told_with_both_names_and_each_series_once() {
         let cib = Document::parse(CIB.as_bytes(), &Limits::default()).expect("it is a CIB");
-        let asked = Asked {
+        let asked = StatusContext {
             request: "",
             stack: "lockstep",
             leader: None,

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
+use lockstep_engine::task::Task;
 
 use super::{fencings, monitors, progress};
 use crate::cluster::event::What;

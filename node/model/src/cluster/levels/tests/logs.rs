@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, Limits};
+use lockstep_engine::task::Task;
 
 use super::configuration::Configuration;
 use crate::cluster::command::{

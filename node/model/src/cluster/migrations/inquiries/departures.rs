@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::action::Task;
 use lockstep_engine::config::Role;
 use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::task::Task;
 
 use super::{Answer, Doubt};
 use crate::cluster::cib::Cib;

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
+use lockstep_engine::task::Task;
 
 use crate::cluster::plans::action::{is_switching_off, meta, resource};
 use crate::cluster::plans::transition::INFINITY;

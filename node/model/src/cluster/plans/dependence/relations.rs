@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::{Score, boolean};
 
 use super::nodes;

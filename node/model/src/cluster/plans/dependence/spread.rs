@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{Graph, GraphAction};
+use lockstep_engine::task::Task;
 
 use super::relations::{Bond, Relations, Service, Visited};
 use super::{Input, ends_node, nodes};

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::action::Task;
 use lockstep_engine::graph::{GraphAction, GraphActionKind, Synapse};
+use lockstep_engine::task::Task;
 use lockstep_engine::value::Score;
 
 use super::candidates::Candidates;
