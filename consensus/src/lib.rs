@@ -28,6 +28,8 @@
 //! everything that was acknowledged before it; a refused command has no effect; once the faults
 //! end, the group recovers. All of this also holds when half of the voters continue because the
 //! others are switched off ([`group::takeover`]).
+//!
+//! Later releases keep the items that `docs/engine/rust.md` lists. All others may change.
 
 pub mod codec;
 pub mod durable;

@@ -14,6 +14,8 @@
 //! passes. To plan after each event in a cluster, use a [`Planner`]: it makes the same plans in
 //! less time.
 //!
+//! Later releases keep the items that `docs/engine/rust.md` lists. All others may change.
+//!
 //! # Terms
 //!
 //! - **collective**: a resource that consists of others: a group, a clone or a bundle. A clone has

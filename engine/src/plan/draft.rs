@@ -7,7 +7,7 @@
 
 mod action;
 mod describe;
-pub mod fencing;
+pub(crate) mod fencing;
 mod find;
 mod link;
 mod meta;
@@ -28,11 +28,11 @@ use crate::plan::score::ScoreTable;
 use crate::plan::task::{End, Repeat, Task, TaskOrdering};
 use find::ActionIndex;
 
-pub use action::{Action, Deed, RunnableInputs};
+pub(crate) use action::{Action, Deed, RunnableInputs};
 pub(crate) use describe::Descriptions;
-pub use link::{Link, LinkId, Links, link};
-pub use meta::{ActionMeta, MetaLayer};
-pub use notification::{CloneNotifications, Points, Round};
+pub(crate) use link::{Link, LinkId, Links, link};
+pub(crate) use meta::{ActionMeta, MetaLayer};
+pub(crate) use notification::{CloneNotifications, Points, Round};
 pub(crate) use room::Rooms;
 
 /// Graph priority of actions that complete a collective resource's action. They run even if the

@@ -15,19 +15,19 @@
 //! The order of creation is visible in action numbers, and decides between two orderings of the
 //! same actions. So each file keeps Pacemaker's order.
 
-pub mod fencing;
-pub mod instances;
+pub(crate) mod fencing;
+pub(crate) mod instances;
 mod internal;
-pub mod locks;
-pub mod notify;
+pub(crate) mod locks;
+pub(crate) mod notify;
 mod order;
-pub mod probe;
-pub mod remote;
+pub(crate) mod probe;
+pub(crate) mod remote;
 mod shutdown;
 mod unfencing;
 
-pub use internal::internal;
-pub use order::{order, order_by_rule, repeat};
+pub(crate) use internal::internal;
+pub(crate) use order::{order, order_by_rule, repeat};
 
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ mod runs;
 mod table;
 
 pub(crate) use runs::{NodeRange, Runs, overlaps};
-pub use table::{NodeEntry, ProbeMode, ScoreTable};
+pub(crate) use table::{NodeEntry, ProbeMode, ScoreTable};
 
 use crate::base::id::{NodeId, ResourceId};
 use crate::base::value::Score;

@@ -9,14 +9,14 @@ use crate::base::value;
 use crate::plan::config::{FenceAction, NodeKind, Requires};
 use crate::plan::state::{self, State, topology};
 use crate::plan::task::{
-    ActionRequest, Cause, Effects, FenceDetail, FenceRequest, Key, Need, Reason, Task, rules,
+    ActionRequest, Cause, Effects, FenceDetail, FenceRequest, Key, Need, Reason, rules,
 };
 use crate::plan::world::World;
 use crate::plan::world::parameters::{self, ChangedDevice};
 
 /// Whether a node can be fenced.
 #[must_use]
-pub fn possible(world: World<'_>, draft: &Draft, node: NodeId) -> bool {
+pub(crate) fn possible(world: World<'_>, draft: &Draft, node: NodeId) -> bool {
     let online = |node| draft.node[node].online;
     let allowed = |id| &draft.resource[id].allowed;
     state::fencing::can_fence(world.state, &world.config.options, online, allowed, node)
@@ -24,7 +24,7 @@ pub fn possible(world: World<'_>, draft: &Draft, node: NodeId) -> bool {
 
 /// Marks a node for fencing. The launcher of a guest is marked as failed, which recovers the guest
 /// in the same transition. Other nodes become unclean. The first reason is kept.
-pub fn mark(
+pub(crate) fn mark(
     world: World<'_>,
     draft: &mut Draft,
     node: NodeId,
@@ -74,7 +74,7 @@ pub fn mark(
 
 /// Requires the fencing of a node, if it can be fenced. The default for `operation` is the
 /// configured fence action.
-pub fn require(
+pub(crate) fn require(
     world: World<'_>,
     draft: &mut Draft,
     node: NodeId,
@@ -86,7 +86,7 @@ pub fn require(
 }
 
 /// Requests the unfencing of a node as an optional action.
-pub fn offer_unfencing(world: World<'_>, draft: &mut Draft, node: NodeId) -> ActionId {
+pub(crate) fn offer_unfencing(world: World<'_>, draft: &mut Draft, node: NodeId) -> ActionId {
     let (on, plain) = (Some(FenceAction::On), FenceDetail::Plain);
     request(world, draft, node, on, true, None, plain)
 }
@@ -194,7 +194,7 @@ fn unfencing_devices<'a>(
 
 /// Nodes marked for fencing while the status section was read, with the fence devices that have
 /// changed since their last unfencing.
-pub fn changed_devices(world: World<'_>) -> Vec<(NodeId, ChangedDevice)> {
+pub(crate) fn changed_devices(world: World<'_>) -> Vec<(NodeId, ChangedDevice)> {
     if !world.config.options.unfencing {
         return Vec::new();
     }
@@ -218,14 +218,14 @@ fn usable(draft: &Draft, node: NodeId) -> bool {
 
 /// Whether a node was unfenced since it joined the cluster.
 #[must_use]
-pub fn is_unfenced(world: World<'_>, node: NodeId) -> bool {
+pub(crate) fn is_unfenced(world: World<'_>, node: NodeId) -> bool {
     let since = world.state.node_states[node].attributes.get("#node-unfenced");
     since.is_some_and(|text| &**text != "0")
 }
 
 /// Requires unfencing because a fence device has changed: of `node`, or if that is not possible, of
 /// all nodes where the device may run. Does nothing for other resources.
-pub fn unfence_for(
+pub(crate) fn unfence_for(
     world: World<'_>,
     draft: &mut Draft,
     device: ResourceId,
@@ -249,7 +249,7 @@ pub fn unfence_for(
 
 /// Orders an action after the unfencing of its node, if the resource requires unfencing or is a
 /// fence device in a cluster that uses it. A node that was never unfenced has to be.
-pub fn order_after_unfencing(
+pub(crate) fn order_after_unfencing(
     world: World<'_>,
     draft: &mut Draft,
     resource: ResourceId,
@@ -270,10 +270,4 @@ pub fn order_after_unfencing(
         let reason = Some(Reason::Text(reason.into()));
         require(world, draft, node, Some(FenceAction::On), reason);
     }
-}
-
-/// Whether an action is a fencing action.
-#[must_use]
-pub fn is_fencing(draft: &Draft, id: ActionId) -> bool {
-    draft.actions[id].task == Task::Fence
 }

@@ -173,7 +173,7 @@ impl IndexMut<LinkId> for Links {
 /// No link is added without effects, from an action to itself, or if an existing link between the
 /// two actions has *any* of the effects. In the last case, the other effects are lost as well, like
 /// in Pacemaker's `order_actions`. Disabled links count as existing.
-pub fn link(
+pub(crate) fn link(
     draft: &mut Draft,
     first: ActionId,
     then: ActionId,

@@ -20,7 +20,7 @@ use implied::Affected;
 
 /// Fences every unclean node that can be fenced, in the order of names, and shuts down the nodes
 /// that requested it.
-pub fn schedule(world: World<'_>, placement: &Placement, draft: &mut Draft) {
+pub(crate) fn schedule(world: World<'_>, placement: &Placement, draft: &mut Draft) {
     // In most transitions no node leaves, so the affected actions need not be collected.
     let leaves = |node: &DraftedNode| node.unclean || node.remote_reset || node.shutdown;
     if !draft.node.iter().any(leaves) {

@@ -11,26 +11,15 @@ use crate::plan::world::World;
 
 /// The instances of a clone, or the containers of a bundle, in their current order.
 #[must_use]
-pub fn instances(world: World<'_>, draft: &Draft, collective: ResourceId) -> Arc<[ResourceId]> {
+pub(crate) fn instances(
+    world: World<'_>,
+    draft: &Draft,
+    collective: ResourceId,
+) -> Arc<[ResourceId]> {
     match &world.state.resources[collective].variant {
         Variant::Bundle(bundle) => bundle.replicas.iter().map(|one| one.container).collect(),
         _ => Arc::clone(&draft.resource[collective].children),
     }
-}
-
-/// The unblocked instance of `collective` on the same node as `resource`. If `resource` has no
-/// node, the instance on the best node that is allowed for it.
-#[must_use]
-pub fn compatible(
-    world: World<'_>,
-    placement: &Placement,
-    draft: &Draft,
-    resource: ResourceId,
-    collective: ResourceId,
-    when: When,
-) -> Option<ResourceId> {
-    InstancesByNode::new(world, draft, collective, when)
-        .compatible(world, placement, draft, resource)
 }
 
 /// The unblocked instances of a clone or bundle by node. Valid until an instance loses its node.
@@ -52,7 +41,8 @@ impl InstancesByNode {
         InstancesByNode { instances, when }
     }
 
-    /// The instance that belongs to a resource; see [`compatible`].
+    /// The unblocked instance of `collective` on the same node as `resource`. If `resource` has no
+    /// node, the instance on the best node that is allowed for it.
     pub(crate) fn compatible(
         &self,
         world: World<'_>,
@@ -84,7 +74,7 @@ fn any_blocked(draft: &Draft, resource: ResourceId) -> bool {
 
 /// The point in time that a question refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum When {
+pub(crate) enum When {
     /// The current state.
     Now,
     /// The state after the transition.
@@ -94,7 +84,12 @@ pub enum When {
 /// The node where `resource` with all its descendants is or will be active. `None` if there is none
 /// or several.
 #[must_use]
-pub fn location(state: &State, draft: &Draft, resource: ResourceId, when: When) -> Option<NodeId> {
+pub(crate) fn location(
+    state: &State,
+    draft: &Draft,
+    resource: ResourceId,
+    when: When,
+) -> Option<NodeId> {
     match place(state, draft, resource, when) {
         Place::One(node) => Some(node),
         Place::Nowhere | Place::Several => None,
@@ -141,7 +136,7 @@ fn place(state: &State, draft: &Draft, resource: ResourceId, when: When) -> Plac
 /// instances. (Assignment parses unusual ids differently, like Pacemaker: see its own
 /// `instance_number`.)
 #[must_use]
-pub fn instance_number(id: &str) -> i64 {
+pub(crate) fn instance_number(id: &str) -> i64 {
     let after = id.rfind(':').or_else(|| id.rfind('-')).map_or("", |at| &id[at + 1..]);
     let digits = after.bytes().take_while(u8::is_ascii_digit).count();
     after[..digits].parse().unwrap_or(0)

@@ -23,7 +23,7 @@ use crate::plan::task::{Effects, End, Task};
 use crate::plan::world::World;
 
 /// Adds the implied orderings of all resources.
-pub fn internal(world: World<'_>, placement: &Placement, draft: &mut Draft) {
+pub(crate) fn internal(world: World<'_>, placement: &Placement, draft: &mut Draft) {
     let mut implied = Implied { world, placement, draft, last_room: None };
     for &resource in &world.state.top {
         implied.resource(resource);

@@ -8,7 +8,7 @@ use crate::plan::world::World;
 
 /// Erases the histories that hold locks of active resources. Such a lock should not exist, and the
 /// resource keeps running.
-pub fn erase_void(world: World<'_>, draft: &mut Draft) {
+pub(crate) fn erase_void(world: World<'_>, draft: &mut Draft) {
     if world.config.options.shutdown_lock {
         for &resource in &world.state.top {
             erase_if_void(world, draft, resource);

@@ -13,7 +13,7 @@ use crate::plan::draft::{CloneNotifications, Draft, Points, Round, TOP_PRIORITY,
 use crate::plan::task::{Cause, Effects, Key, NotifyPhase, Task};
 use crate::plan::world::World;
 
-pub use instances::{order_after_fencing, schedule};
+pub(crate) use instances::{order_after_fencing, schedule};
 
 const CAUSE: Cause = Cause::Rule("instances are told before and after");
 

@@ -10,14 +10,14 @@ use crate::plan::world::World;
 
 /// Records `ordering`, and the equivalent orderings for a resource that migrates live instead of
 /// stopping and starting. (See Pacemaker's `pcmk__order_migration_equivalents`.)
-pub fn order(world: World<'_>, draft: &mut Draft, ordering: TaskOrdering) {
+pub(crate) fn order(world: World<'_>, draft: &mut Draft, ordering: TaskOrdering) {
     let equivalents = migration_equivalents(world, draft, &ordering);
     draft.orderings.push(ordering);
     draft.orderings.extend(equivalents);
 }
 
 /// Records an ordering that the engine implies. `rule` explains it.
-pub fn order_by_rule(
+pub(crate) fn order_by_rule(
     world: World<'_>,
     draft: &mut Draft,
     first: End,
@@ -29,7 +29,7 @@ pub fn order_by_rule(
 }
 
 /// Records that the orderings at these positions are requested again at this point.
-pub fn repeat(draft: &mut Draft, orderings: Range<usize>) {
+pub(crate) fn repeat(draft: &mut Draft, orderings: Range<usize>) {
     let at = draft.orderings.len();
     draft.repeats.push(Repeat { orderings, at });
 }

@@ -4,8 +4,8 @@ mod apart;
 mod order;
 mod schedule;
 
-pub use order::order;
-pub use schedule::schedule;
+pub(crate) use order::order;
+pub(crate) use schedule::schedule;
 
 use crate::base::id::ResourceId;
 use crate::plan::config::Variant;
@@ -14,7 +14,7 @@ use crate::plan::state::{State, topology};
 /// The resource whose start waits for the probes of a primitive. For a clone instance, this is the
 /// whole clone.
 #[must_use]
-pub fn waiting(state: &State, primitive: ResourceId) -> ResourceId {
+pub(crate) fn waiting(state: &State, primitive: ResourceId) -> ResourceId {
     let top = topology::top_below_bundle(state, primitive);
     match state.resources[top].variant {
         Variant::Clone(_) => top,

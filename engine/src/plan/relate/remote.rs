@@ -25,7 +25,7 @@ enum Connection {
 
 /// Orders every action on a remote or guest node relative to the node's connection. Orders the
 /// start of a connection after its fail count is cleared. Marks lost nodes for fencing.
-pub fn order(world: World<'_>, draft: &mut Draft) {
+pub(crate) fn order(world: World<'_>, draft: &mut Draft) {
     let state = world.state;
     if !state.has_remote_nodes() {
         return;
@@ -56,7 +56,7 @@ pub fn order(world: World<'_>, draft: &mut Draft) {
 
 /// Whether `node` is a remote node (not a guest) whose connection is lost for good.
 #[must_use]
-pub fn is_failed(world: World<'_>, draft: &Draft, node: NodeId) -> bool {
+pub(crate) fn is_failed(world: World<'_>, draft: &Draft, node: NodeId) -> bool {
     topology::guest_launcher(world.state, node).is_none()
         && topology::connection(world.state, node)
             .is_some_and(|id| connection_state(world, draft, node, id) == Connection::Failed)

@@ -156,7 +156,7 @@ fn number<T: TryFrom<i64>>(text: &str) -> Option<T> {
 
 /// A parsed transition key, `action:transition:expected-rc:uuid`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TransitionKey<'t> {
+pub(crate) struct TransitionKey<'t> {
     /// Number of the transition; −1 if the operation was not part of one.
     pub transition: i64,
     pub expected_rc: i32,
@@ -167,7 +167,7 @@ pub struct TransitionKey<'t> {
 impl<'t> TransitionKey<'t> {
     /// Parses a `transition-key`.
     #[must_use]
-    pub fn parse(text: &'t str) -> Option<TransitionKey<'t>> {
+    pub(crate) fn parse(text: &'t str) -> Option<TransitionKey<'t>> {
         let mut scan = Scan(text);
         scan.integer()?;
         scan.literal(':')?;
@@ -182,7 +182,7 @@ impl<'t> TransitionKey<'t> {
 
     /// Parses a `transition-magic`: `status:rc;` followed by a transition key.
     #[must_use]
-    pub fn from_magic(text: &'t str) -> Option<TransitionKey<'t>> {
+    pub(crate) fn from_magic(text: &'t str) -> Option<TransitionKey<'t>> {
         let mut scan = Scan(text);
         scan.integer()?;
         scan.literal(':')?;

@@ -17,7 +17,7 @@ use crate::plan::config::{self, Attributes, Operation, Resource, Variant};
 
 /// Selects which failures are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scope {
+pub(crate) struct Scope {
     /// Count only failures that have not expired.
     pub effective: bool,
     /// Include failures of the resources that this one launches, except in bundles.
@@ -26,7 +26,7 @@ pub struct Scope {
 
 /// The failures of a resource on a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct FailCount {
+pub(crate) struct FailCount {
     /// Number of failures. 1000000 is infinity; a sum over launched resources can exceed it.
     pub count: i32,
     /// Time of the latest failure in seconds since the epoch; 0 if there is none or it is unknown.
@@ -35,7 +35,7 @@ pub struct FailCount {
 
 /// Counts the failures of a resource on a node in the observed state.
 #[must_use]
-pub fn observed(
+pub(crate) fn observed(
     document: &Document,
     state: &State,
     now: Timestamp,
@@ -59,7 +59,11 @@ pub fn observed(
 /// The diagnostic for a failure timeout that is ignored, because a failure with `on-fail=block`
 /// must not expire.
 #[must_use]
-pub fn ignored_timeout(document: &Document, resource: &Resource, timeout_ms: i64) -> Diagnostic {
+pub(crate) fn ignored_timeout(
+    document: &Document,
+    resource: &Resource,
+    timeout_ms: i64,
+) -> Diagnostic {
     let message = format!(
         "Ignoring failure timeout ({}) for {} because it conflicts with on-fail=block",
         value::readable_interval(u32::try_from(timeout_ms).unwrap_or(u32::MAX)),

@@ -12,26 +12,24 @@ use crate::base::value::effective_code;
 use crate::plan::config::OnFail;
 
 /// OCF exit codes with a special meaning.
-pub mod rc {
-    pub const OK: i32 = 0;
-    pub const INVALID_PARAM: i32 = 2;
-    pub const UNIMPLEMENTED: i32 = 3;
-    pub const INSUFFICIENT_PRIVILEGES: i32 = 4;
-    pub const NOT_INSTALLED: i32 = 5;
-    pub const NOT_CONFIGURED: i32 = 6;
-    pub const NOT_RUNNING: i32 = 7;
-    pub const RUNNING_PROMOTED: i32 = 8;
-    pub const FAILED_PROMOTED: i32 = 9;
-    pub const DEGRADED: i32 = 190;
-    pub const DEGRADED_PROMOTED: i32 = 191;
-    pub const UNKNOWN: i32 = 193;
+pub(crate) mod rc {
+    pub(crate) const OK: i32 = 0;
+    pub(crate) const INVALID_PARAM: i32 = 2;
+    pub(crate) const UNIMPLEMENTED: i32 = 3;
+    pub(crate) const INSUFFICIENT_PRIVILEGES: i32 = 4;
+    pub(crate) const NOT_INSTALLED: i32 = 5;
+    pub(crate) const NOT_CONFIGURED: i32 = 6;
+    pub(crate) const NOT_RUNNING: i32 = 7;
+    pub(crate) const RUNNING_PROMOTED: i32 = 8;
+    pub(crate) const FAILED_PROMOTED: i32 = 9;
+    pub(crate) const UNKNOWN: i32 = 193;
     /// The highest possible exit code.
-    pub const MAX: i32 = 255;
+    pub(crate) const MAX: i32 = 255;
 }
 
 /// The status of an operation (`op-status`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Status {
+pub(crate) enum Status {
     Pending,
     /// The operation returned the expected result.
     Done,
@@ -58,7 +56,8 @@ pub enum Status {
 }
 
 impl Status {
-    pub const ALL: [Status; 12] = [
+    #[cfg(test)]
+    pub(crate) const ALL: [Status; 12] = [
         Status::Pending,
         Status::Done,
         Status::TimedOut,
@@ -75,7 +74,7 @@ impl Status {
 
     /// The status with this `op-status`. `None` for a cancelled operation (1): it has no result.
     #[must_use]
-    pub fn from_code(code: i32) -> Option<Status> {
+    pub(crate) fn from_code(code: i32) -> Option<Status> {
         Some(match code {
             -1 => Status::Pending,
             0 => Status::Done,
@@ -96,7 +95,7 @@ impl Status {
 
 /// The facts that decide what a history entry means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Facts {
+pub(crate) struct Facts {
     /// The status that the executor reported.
     pub status: Status,
     /// Exit code, 0 to [`rc::MAX`].
@@ -119,7 +118,7 @@ impl Facts {
     /// Whether this is a probe that failed because the resource cannot run on the node. It counts
     /// as "not running", and the resource is banned from the node.
     #[must_use]
-    pub fn is_masked_probe(&self) -> bool {
+    pub(crate) fn is_masked_probe(&self) -> bool {
         self.probe
             && !self.bundled
             && (matches!(self.rc, rc::NOT_INSTALLED | rc::INVALID_PARAM)
@@ -129,7 +128,7 @@ impl Facts {
 
 /// The meaning of a history entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Verdict {
+pub(crate) struct Verdict {
     /// The final status: never [`Status::NoFenceDevice`] or [`Status::NoSecrets`].
     pub status: Status,
     /// The exit code, with degraded results replaced by the corresponding normal ones.
@@ -144,7 +143,7 @@ pub struct Verdict {
 
 /// The role that an exit code shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Finding {
+pub(crate) enum Finding {
     Nothing,
     /// The resource is stopped without a failure. Earlier failures no longer count.
     NotRunning,
@@ -252,7 +251,7 @@ const ROWS: &[Row] = {
 
 /// Decides what an entry means.
 #[must_use]
-pub fn judge(facts: &Facts) -> Verdict {
+pub(crate) fn judge(facts: &Facts) -> Verdict {
     let effective = effective_code(facts.rc);
     let (status, rc) = if facts.is_masked_probe() {
         (Status::Done, rc::NOT_RUNNING)
@@ -297,7 +296,7 @@ pub fn judge(facts: &Facts) -> Verdict {
 
 /// The reaction to a verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Response {
+pub(crate) enum Response {
     /// Wait for the result.
     Wait,
     /// The resource is in the state that the operation leads to.
@@ -315,7 +314,7 @@ pub enum Response {
 
 /// The nodes where a resource can no longer run after a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ban {
+pub(crate) enum Ban {
     /// No node: the resource can still run everywhere.
     Nowhere,
     /// The node of the failure.
@@ -326,7 +325,7 @@ pub enum Ban {
 
 /// The reaction to a final status.
 #[must_use]
-pub fn response(status: Status) -> Response {
+pub(crate) fn response(status: Status) -> Response {
     let fail = |ban| Response::Fail { ban, cannot_ignore: false, lost_connection: false };
     match status {
         Status::Pending => Response::Wait,
@@ -347,7 +346,7 @@ pub fn response(status: Status) -> Response {
 
 /// The role after an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NewRole {
+pub(crate) enum NewRole {
     /// The role does not change.
     Keep,
     /// At least started, or unpromoted in a promotable clone.
@@ -364,7 +363,7 @@ pub enum NewRole {
 
 /// The past failures that a successful operation clears.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Clears {
+pub(crate) enum Clears {
     Nothing,
     /// All failures.
     Failures,
@@ -377,7 +376,7 @@ pub enum Clears {
 /// The role after a successful operation with this exit code, and the failures that it clears.
 /// `masked`: see [`Facts::is_masked_probe`].
 #[must_use]
-pub fn success(kind: OperationKind, code: i32, masked: bool) -> (NewRole, Clears) {
+pub(crate) fn success(kind: OperationKind, code: i32, masked: bool) -> (NewRole, Clears) {
     if code == rc::NOT_INSTALLED || masked {
         return (NewRole::Stopped, Clears::Nothing);
     }
@@ -397,7 +396,7 @@ pub fn success(kind: OperationKind, code: i32, masked: bool) -> (NewRole, Clears
 
 /// Whether a reaction ends when its failure is cleared.
 #[must_use]
-pub fn is_forgettable(on_fail: OnFail, waits_for_reconnect: bool) -> bool {
+pub(crate) fn is_forgettable(on_fail: OnFail, waits_for_reconnect: bool) -> bool {
     match on_fail {
         OnFail::Stop | OnFail::Ban | OnFail::StandbyNode | OnFail::FenceNode => false,
         OnFail::ResetRemote => !waits_for_reconnect,
@@ -412,7 +411,7 @@ pub fn is_forgettable(on_fail: OnFail, waits_for_reconnect: bool) -> bool {
 /// The role after a failed operation. The caller applies the other effects: a failed stop bans the
 /// resource from the node, and a failed demotion with `on-fail=block` leads to a stop.
 #[must_use]
-pub fn failure(kind: OperationKind, on_fail: OnFail, code: i32) -> NewRole {
+pub(crate) fn failure(kind: OperationKind, on_fail: OnFail, code: i32) -> NewRole {
     match kind {
         OperationKind::Promote => NewRole::Promoted,
         OperationKind::Demote if on_fail == OnFail::Block => NewRole::Promoted,

@@ -6,7 +6,7 @@ use crate::plan::state::fail_count::{FailCount, Query, Scope};
 
 /// Counts the failures of a resource on a node. They expire after `timeout_ms`; 0 means never.
 #[must_use]
-pub fn fail_count(
+pub(crate) fn fail_count(
     world: World<'_>,
     node: NodeId,
     resource: ResourceId,
@@ -19,7 +19,7 @@ pub fn fail_count(
 /// Whether failures of a resource on a node do not expire in spite of `timeout_ms`, because one of
 /// them has `on-fail=block`.
 #[must_use]
-pub fn never_expires(
+pub(crate) fn never_expires(
     world: World<'_>,
     node: NodeId,
     resource: ResourceId,

@@ -14,7 +14,7 @@ use crate::plan::world::World;
 
 /// Creates the notify actions of a clone. Must be called after all actions are settled, in the
 /// order in which clones are added to the graph.
-pub fn schedule(world: World<'_>, draft: &mut Draft, clone: ResourceId) {
+pub(crate) fn schedule(world: World<'_>, draft: &mut Draft, clone: ResourceId) {
     let Some(rounds) = draft.notifications.get(&clone).cloned() else {
         return;
     };
@@ -39,7 +39,7 @@ pub fn schedule(world: World<'_>, draft: &mut Draft, clone: ResourceId) {
 }
 
 /// Notifies instances of a stop that is implied by fencing, after the fencing.
-pub fn order_after_fencing(
+pub(crate) fn order_after_fencing(
     world: World<'_>,
     draft: &mut Draft,
     stop: ActionId,

@@ -22,7 +22,7 @@ use crate::plan::world::World;
 const CAUSE: Cause = Cause::Rule("what relies on a resource's state waits for its probe");
 
 /// Adds links from probes to the actions that have to wait for them.
-pub fn order(world: World<'_>, placement: &Placement, draft: &mut Draft) {
+pub(crate) fn order(world: World<'_>, placement: &Placement, draft: &mut Draft) {
     let visited = vec![0; draft.actions.len()];
     let mut pass = Pass {
         world,

@@ -18,7 +18,7 @@ const RULE: &str = "a resource is probed before it starts or reloads";
 
 /// Requests all necessary probes node by node, and orders starts and reloads after them. A remote
 /// node whose connection is lost for good is fenced instead.
-pub fn schedule(world: World<'_>, placement: &Placement, draft: &mut Draft) {
+pub(crate) fn schedule(world: World<'_>, placement: &Placement, draft: &mut Draft) {
     if !world.config.options.probe_resources {
         return;
     }
