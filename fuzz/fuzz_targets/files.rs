@@ -29,7 +29,7 @@ fuzz_target!(|bytes: &[u8]| {
         return;
     };
     match kind {
-        b'z' => packed(bytes),
+        b'z' => encoded(bytes),
         b'i' => incident(bytes),
         b's' => snapshot(bytes),
         b'l' => init_script(bytes),
@@ -52,12 +52,22 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     packed.write_all(bytes).and_then(|()| packed.finish()).expect("it is in memory")
 }
 
-/// A file that is not compressed means the same once it is.
-fn packed(bytes: &[u8]) {
-    let read = |bytes: &[u8]| fuzzing::xml_in(&written("cib", bytes)).ok();
-    let plain = read(bytes);
-    if ![&b"BZh"[..], b"\x1F\x8B", b"\xFD7zXZ"].iter().any(|magic| bytes.starts_with(magic)) {
-        assert_eq!(plain, read(&gzip(bytes)));
+/// A file that can be read means the same in UTF-16, and a compressed one is never taken for text.
+fn encoded(bytes: &[u8]) {
+    let read = |name, bytes: &[u8]| fuzzing::xml_in(&written(name, bytes)).ok();
+    drop(read("cib.bz2", bytes));
+    assert_eq!(read("cib", &gzip(bytes)), None);
+    let Some(plain) = read("cib", bytes) else {
+        return;
+    };
+    let plain = String::from_utf8(plain).expect("the result is UTF-8");
+    if let Ok(text) = str::from_utf8(bytes)
+        && text == plain
+        && !text.starts_with('\u{feff}')
+    {
+        let units = [0xFEFF].into_iter().chain(text.encode_utf16());
+        let utf16: Vec<u8> = units.flat_map(u16::to_le_bytes).collect();
+        assert_eq!(read("cib", &utf16).as_deref(), Some(bytes));
     }
 }
 

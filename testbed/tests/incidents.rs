@@ -6,6 +6,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
+use lockstep_base::suffix::has_suffix;
 use lockstep_daemon::analysis::incident::{Incident, Variation};
 
 fn replayed(incident: &Incident) -> String {
@@ -35,7 +36,7 @@ fn saved_incidents_end_as_expected() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("incidents");
     let mut files: Vec<_> =
         fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|path| path.extension().is_some_and(|kind| kind == "incident"));
+    files.retain(|path| has_suffix(path, "incident"));
     assert!(!files.is_empty());
     for path in files {
         let text = replayed(&Incident::read(File::open(&path).unwrap()).unwrap());

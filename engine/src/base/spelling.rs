@@ -1,5 +1,7 @@
 //! Suggestions for misspelt words.
 
+use strsim::osa_distance;
+
 /// Longer words are not compared.
 const MAX_LETTERS: usize = 64;
 /// Beginnings that reverse the meaning of a word.
@@ -16,7 +18,7 @@ pub fn nearest<'k>(typed: &str, known: impl IntoIterator<Item = &'k str>) -> Opt
         return None;
     }
     let known: Vec<&str> = known.into_iter().filter(|word| !negates(&typed, word)).collect();
-    let close = known.iter().map(|word| (distance(&typed, word), *word));
+    let close = known.iter().map(|word| (osa_distance(&typed, word), *word));
     let close = close.filter(|(distance, _)| *distance <= (letters / 3).max(1)).min();
     close.map(|(_, word)| word).or_else(|| only_longer(&typed, &known))
 }
@@ -57,32 +59,8 @@ pub fn misspelt<'k>(
     let plain = |word: &str| word.to_lowercase().replace('_', "-");
     let allowed = allowed.max(1);
     let near = known.into_iter().filter(|known| known.len().abs_diff(word.len()) <= allowed);
-    let near = near.map(|known| (distance(&plain(word), &plain(known)), known));
+    let near = near.map(|known| (osa_distance(&plain(word), &plain(known)), known));
     near.filter(|(distance, _)| *distance <= allowed).min().map(|(_, known)| known)
-}
-
-/// The number of letters to add, drop, replace or swap with the next one.
-pub(crate) fn distance(one: &str, other: &str) -> usize {
-    let (one, other): (Vec<char>, Vec<char>) = (one.chars().collect(), other.chars().collect());
-    if one.len().abs_diff(other.len()) > MAX_LETTERS {
-        return usize::MAX;
-    }
-    let mut before: Vec<usize> = Vec::new();
-    let mut last: Vec<usize> = (0..=other.len()).collect();
-    for (i, letter) in one.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, wanted) in other.iter().enumerate() {
-            let replaced = last[j] + usize::from(letter != wanted);
-            let mut least = replaced.min(last[j + 1] + 1).min(row[j] + 1);
-            let swapped = i > 0 && j > 0 && *letter == other[j - 1] && one[i - 1] == *wanted;
-            if swapped {
-                least = least.min(before[j - 1] + 1);
-            }
-            row.push(least);
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[other.len()]
 }
 
 #[cfg(test)]

@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use crate::encoding;
+
 /// The limit for files of settings and for keys, in MiB.
 pub const SETTINGS_MIB: u64 = 1;
 
@@ -20,5 +22,5 @@ pub fn bytes(path: &Path, limit_mib: u64) -> io::Result<Vec<u8>> {
 
 /// Reads a file of settings.
 pub fn text(path: &Path) -> io::Result<String> {
-    io::read_to_string(bytes(path, SETTINGS_MIB)?.as_slice())
+    Ok(encoding::text(&bytes(path, SETTINGS_MIB)?)?.into_owned())
 }

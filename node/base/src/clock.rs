@@ -1,7 +1,6 @@
 //! The system's clocks. No other module reads them.
 #![expect(clippy::disallowed_types, reason = "shells own the clock")]
 
-use std::path::Path;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
@@ -89,53 +88,10 @@ pub fn date_and_time(at: i64) -> String {
 /// Formats a time in microseconds since the epoch, like `date`: `%H:%M:%S.%06N`.
 pub fn formatted(at_us: u64, format: &str) -> Option<String> {
     let at = jiff::Timestamp::from_microsecond(i64::try_from(at_us).ok()?).ok()?;
-    jiff::fmt::strtime::format(format, &at.to_zoned_datetime(time_zone())).ok()
+    jiff::fmt::strtime::format(format, &at.to_zoned_datetime(TimeZone::system())).ok()
 }
 
 /// This process's time zone: from `TZ`, otherwise the machine's.
 pub fn zone() -> Zone {
-    Zone::new(time_zone())
-}
-
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the zone of this process is what its environment says; plans get it as an input"
-)]
-fn time_zone() -> TimeZone {
-    let named = std::env::var("TZ").ok().and_then(|name| named(&name));
-    named.unwrap_or_else(TimeZone::system)
-}
-
-/// The time zone with a name such as `Europe/Berlin`, from the C library's files. A library for
-/// time zones would read that whole folder first, at each start.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the zone of this process is what its environment says; plans get it as an input"
-)]
-fn named(name: &str) -> Option<TimeZone> {
-    let name = name.strip_prefix(':').unwrap_or(name);
-    let folder = std::env::var_os("TZDIR").unwrap_or_else(|| "/usr/share/zoneinfo".into());
-    let data = std::fs::read(Path::new(&folder).join(name)).ok()?;
-    TimeZone::tzif(name, &data).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_zone_has_a_name() {
-        let Some(zone) = named("America/New_York") else {
-            std::io::Write::write_all(
-                &mut std::io::stdout(),
-                b"SKIPPED: this machine has no time zones (tzdata)\n",
-            )
-            .expect("the output is open");
-            return;
-        };
-        let zone = Zone::new(zone);
-        let hours = |seconds| zone.at(seconds).offset / 3600;
-        assert_eq!((hours(1_767_225_600), hours(1_782_864_000)), (-5, -4));
-        assert_eq!(named("No/Where"), None);
-    }
+    Zone::new(TimeZone::system())
 }

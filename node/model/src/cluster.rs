@@ -41,7 +41,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
-use lockstep_base::hex::hex;
 
 use self::changelog::{Changelog, Messages};
 use self::cib::Cib;
@@ -167,7 +166,7 @@ impl Cluster {
 
 /// Formats a name as a UUID, because Pacemaker's keys end with 36 characters.
 fn uuid_of(name: &str) -> String {
-    let digits = hex(&digest_of(name.as_bytes())[..16]);
+    let digits = hex::encode(&digest_of(name.as_bytes())[..16]);
     let parts = [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]];
     parts.join("-")
 }

@@ -44,7 +44,7 @@ pub fn part_of_report(frame: &[u8]) -> Option<String> {
     codec::decode(frame).ok().filter(Part::is_in_place).map(|part| part.name)
 }
 
-/// The XML in a file, which may be compressed or have another encoding.
+/// The XML in a file, which may have another encoding.
 pub fn xml_in(file: &Path) -> std::io::Result<Vec<u8>> {
     cib_file::bytes(&Source::file(file))
 }

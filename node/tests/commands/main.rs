@@ -12,6 +12,7 @@ mod documentation;
 mod drills;
 mod explain;
 mod fencing;
+mod file_formats;
 mod full_disk;
 mod guards;
 mod harness;

@@ -76,8 +76,8 @@ mod world;
 #[cfg(test)]
 mod tests;
 
-// Cargo.toml says why these two are dependencies.
-use {lzma_rust2 as _, tracing_subscriber as _};
+// Cargo.toml says why this is a dependency.
+use tracing_subscriber as _;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};

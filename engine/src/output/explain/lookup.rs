@@ -2,7 +2,6 @@
 
 use super::Explainer;
 use crate::base::id::{ActionId, NodeId, ResourceId};
-use crate::base::spelling::distance;
 
 /// No resource, node or action has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -136,7 +135,7 @@ fn difference(wanted: &str, known: &str) -> Option<usize> {
     if wanted.len() > 200 || known.len() > 200 {
         return None;
     }
-    let letters = distance(wanted, known);
+    let letters = strsim::osa_distance(wanted, known);
     (letters <= 1 + wanted.len() / 4).then_some(1 + letters)
 }
 

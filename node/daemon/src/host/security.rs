@@ -33,7 +33,6 @@ use std::path::PathBuf;
 
 use lockstep_base::clock::date_and_time;
 use lockstep_base::exit::Exit;
-use lockstep_base::hex::hex;
 use lockstep_consensus::tls::{self, Protocol, TlsError};
 use lockstep_consensus::types::NodeId;
 
@@ -113,7 +112,7 @@ impl SecurityError {
 /// The name of a node in its certificate. It is a digest, because names of nodes may have
 /// characters that names in certificates may not.
 pub fn node_name(name: &str) -> String {
-    let digest = hex(&tls::sha256(name.as_bytes())[..16]);
+    let digest = hex::encode(&tls::sha256(name.as_bytes())[..16]);
     format!("node-{digest}.lockstep")
 }
 

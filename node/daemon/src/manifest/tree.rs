@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use encoding_rs::{Encoding, UTF_8};
 use jsonc_parser::common::Ranged as _;
 use jsonc_parser::{CollectOptions, ParseOptions, ast};
+use lockstep_base::encoding;
 use lockstep_base::text::is_in_xml;
 use lockstep_engine::parse::Position;
 use toml::Spanned;
@@ -115,18 +115,14 @@ fn conflict(text: &str) -> Option<usize> {
     marks.find(|at| *at == 0 || text[..*at].ends_with('\n'))
 }
 
-/// The text of a file, with the line ends of Unix. Windows saves a byte order mark, and sometimes UTF-16.
+/// The text of a file, with the line ends of Unix.
 fn decode(bytes: &[u8]) -> Result<String, Mistake> {
     if bytes.len() > MAX_MIB << 20 {
         return Err(Mistake::new(START, format!("the file is larger than {MAX_MIB} MiB")));
     }
-    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
-    let (text, is_damaged) = encoding.decode_without_bom_handling(&bytes[mark..]);
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    match text.find(|c| c == '\0' || is_damaged && c == char::REPLACEMENT_CHARACTER) {
-        Some(at) => Err(File::new(&text).mistake(at, "this is not UTF-8: save the file as UTF-8")),
-        None => Ok(text),
-    }
+    let text =
+        encoding::text(bytes).map_err(|it| Mistake::new(it.position, it.cause.to_string()))?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// A text with an index for positions. JSON from programs is one long line, so columns need the index, too.

@@ -2,8 +2,6 @@
 //!
 //! They result from applying commands, so every controller has the same ones at the same index.
 
-use lockstep_base::hex::hex;
-
 use super::command::ControllerId;
 use super::plans::policy::Digest;
 use crate::orders::{OrderKey, Outcome, Status};
@@ -247,7 +245,7 @@ impl What {
 
 /// The first bytes of a digest, enough for people to compare.
 pub fn short(digest: &Digest) -> String {
-    hex(&digest[..4])
+    hex::encode(&digest[..4])
 }
 
 /// Describes a result.

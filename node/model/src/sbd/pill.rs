@@ -5,8 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_base::hex::hex;
-
 use super::{
     ANNOUNCED, Announcement, Disk, DiskError, Mailbox, Message, Sectors, Slot, Watch,
     needed_to_fence,
@@ -69,7 +67,7 @@ impl Pill {
     }
 
     fn watched_slot(&self, disk: &Disk<impl Sectors>) -> Result<(Slot, Mailbox), DiskError> {
-        let uuid = hex(&disk.header().uuid);
+        let uuid = hex::encode(disk.header().uuid);
         let mut slots = self.watch.slots.iter().flatten();
         let slot = slots.find(|slot| slot.disk == uuid).ok_or(DiskError::NotWatched)?;
         let mailbox = disk.mailbox(slot.index, &self.watch.name)?;

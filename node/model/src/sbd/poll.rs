@@ -1,7 +1,5 @@
 //! One look of a node at its slot on one disk.
 
-use lockstep_base::hex::hex;
-
 use super::{Disk, DiskError, Header, Mailbox, Message, Sectors, Slot};
 
 /// The request to read a mailbox.
@@ -43,7 +41,7 @@ impl Poll {
             disk.post(index, &Mailbox::empty())?;
         }
         let header = disk.header();
-        Ok(Some(Reading { header, slot: Slot { disk: hex(&header.uuid), index }, mailbox }))
+        Ok(Some(Reading { header, slot: Slot { disk: hex::encode(header.uuid), index }, mailbox }))
     }
 
     fn locate(&self, disk: &Disk<impl Sectors>) -> Result<Option<(u8, Mailbox)>, DiskError> {

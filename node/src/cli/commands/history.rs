@@ -5,7 +5,6 @@
 
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
-use lockstep_base::hex::hex;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{ConfigVersion, ProgressText, SavedPlanText, action_words};
 use lockstep_engine::encode::{self, graph_xml};
@@ -315,7 +314,8 @@ fn replay(which: &Which, every: bool) -> Outcome {
     let mut different = 0;
     for entry in chosen {
         let saved = Saved::read(&live, entry)?;
-        let computed = saved.plan().ok().map(|(_, plan)| hex(&encode::digest(&plan.graph).0));
+        let computed =
+            saved.plan().ok().map(|(_, plan)| hex::encode(encode::digest(&plan.graph).0));
         let equal = computed == saved.entry.digest;
         different += usize::from(!equal);
         let shown = |digest: &Option<String>| match digest {

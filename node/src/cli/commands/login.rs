@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use lockstep_base::bounded;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
@@ -60,13 +61,9 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
 fn enable(file: &ConfigFile) -> Outcome {
     let config = file.read()?;
     let (None, Some(own)) = (config.page, config.controller()) else { return Ok(()) };
-    let text = std::fs::read_to_string(&file.config)
-        .map_err(|error| Failure::new(Exit::NoInput, error))?;
+    let text = bounded::text(&file.config).map_err(|error| Failure::new(Exit::NoInput, error))?;
     let address = SocketAddr::new(own.address.ip(), PORT);
-    output::write_file(
-        &file.config,
-        &format!("page = \"{address}\"\n{}", text.trim_start_matches('\u{feff}')),
-    )
+    output::write_file(&file.config, &format!("page = \"{address}\"\n{text}"))
 }
 
 fn told(given: &LoginAnswer) -> String {

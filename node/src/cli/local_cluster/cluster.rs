@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use lockstep_base::bounded;
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
+use lockstep_base::{bounded, encoding};
 use lockstep_daemon::host::config::Timers;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
@@ -62,7 +62,10 @@ pub fn from_file(path: &Path) -> Result<LocalClusterConfig, LocalClusterError> {
     let bytes = bounded::bytes(path, MAX_CIB_MIB).map_err(|error| {
         LocalClusterError::new(Exit::NoInput, format!("{}: {error}", path.display()))
     })?;
-    from_cib(path, &bytes)
+    let text = encoding::xml(&bytes).map_err(|error| {
+        LocalClusterError::new(Exit::BadData, format!("{}: {error}", path.display()))
+    })?;
+    from_cib(path, text.as_bytes())
 }
 
 /// The same for a CIB that was made from a file.

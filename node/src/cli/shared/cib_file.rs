@@ -10,13 +10,14 @@ use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 use lockstep_base::exit::Exit;
+use lockstep_base::suffix::has_suffix;
 use lockstep_engine::parse::{Document, Limits, ParseError};
 use lockstep_engine::schema;
 
 use super::failure::Failure;
 
 pub(crate) use instead::{Instead, needs_cluster};
-use plain::{plain, read_stream};
+use plain::{plain, read_stream, unpacked};
 pub(crate) use stored::CibFile;
 
 /// Upper bound on a text whose size is not known before it is read. These commands run beside the services.
@@ -86,7 +87,11 @@ pub(crate) fn only_cib(document: Document, path: &Path) -> Result<Document, Fail
 
 /// The XML of a source, in UTF-8.
 pub(crate) fn bytes(source: &Source) -> io::Result<Vec<u8>> {
-    plain(raw_bytes(source)?, MAX_STREAM)
+    let bytes = raw_bytes(source)?;
+    match source {
+        Source::File(path) if has_suffix(path, "bz2") => plain(unpacked(&bytes, MAX_STREAM)?),
+        _ => plain(bytes),
+    }
 }
 
 /// The bytes of a source, as they are.
@@ -131,8 +136,12 @@ pub(crate) fn asks_cluster_by_default() -> bool {
 /// Reads a CIB, and upgrades it to the latest schema.
 pub(crate) fn read_upgraded(file: &Path) -> Result<Document, Failure> {
     let mut cib = read(&Source::file(file)).map_err(|error| {
-        let exit =
-            if matches!(error, Unreadable::Io { .. }) { Exit::NoInput } else { Exit::BadData };
+        let exit = match &error {
+            Unreadable::Io { error, .. } if error.kind() != io::ErrorKind::InvalidData => {
+                Exit::NoInput
+            }
+            _ => Exit::BadData,
+        };
         Failure::new(exit, error)
     })?;
     // Handwritten CIBs may lack these counters.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use lockstep_base::exit::Exit;
+use lockstep_base::suffix::has_suffix;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status;
 use lockstep_model::edit::create::{New, Place, add_operations};
@@ -15,17 +16,20 @@ use super::gate::{Catalog, Proposal};
 use super::live::Live;
 use lockstep_daemon::manifest::{Manifest, Merged, Mistake, Unnamed, merge};
 
-/// Whether a file is meant as a manifest. `text` is its content in UTF-8.
+/// Whether a file is meant as a manifest. Its suffix says so; a pipe has only its content, `text`.
 pub(crate) fn is_manifest(path: &Path, text: &[u8]) -> bool {
+    if has_manifest_suffix(path) || has_suffix(path, "xml") {
+        return has_manifest_suffix(path);
+    }
     let is_xml = String::from_utf8_lossy(&text[..text.len().min(1024)])
         .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
         .strip_prefix('<')
         .is_some_and(|rest| !rest.starts_with('<'));
-    !is_xml && (has_extension(path) || Manifest::read(text).is_ok())
+    !is_xml && Manifest::read(text).is_ok()
 }
 
-fn has_extension(path: &Path) -> bool {
-    path.extension().is_some_and(|kind| kind == "toml" || kind == "json")
+fn has_manifest_suffix(path: &Path) -> bool {
+    has_suffix(path, "toml") || has_suffix(path, "json")
 }
 
 pub(crate) fn refused(name: &str, exit: Exit, mistake: &Mistake) -> Failure {
@@ -65,8 +69,9 @@ pub(crate) fn merge_with_advice(
 /// The CIB of a new cluster with a manifest, whose nodes have just joined. `None` unless the file is a manifest.
 pub(crate) fn as_cib(path: &Path) -> Result<Option<Document>, Failure> {
     // Another file may be a pipe, which can be read only once.
-    let text = has_extension(path).then(|| cib_file::bytes(&Source::file(path)).ok()).flatten();
-    let Some(text) = text.filter(|text| is_manifest(path, text)) else { return Ok(None) };
+    let text =
+        has_manifest_suffix(path).then(|| cib_file::raw_bytes(&Source::file(path)).ok()).flatten();
+    let Some(text) = text else { return Ok(None) };
     let name = &path.display().to_string();
     let (_, merged) = on_empty_cluster(name, &text, &mut Catalog::unchecked())?;
     let mut cib = Proposal { name, cib: &merged.cib, origin: &|e| merged.origin(e) }.admit()?.cib;

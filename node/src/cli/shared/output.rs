@@ -5,6 +5,7 @@ use std::path::Path;
 
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use lockstep_base::exit::Exit;
+use lockstep_base::suffix::has_suffix;
 use lockstep_base::text::for_terminal;
 use serde::Serialize;
 
@@ -103,6 +104,16 @@ pub(crate) fn request() -> String {
 
 /// Writes a CIB, or what was made from one, to a file.
 pub(crate) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
-    lockstep_base::private::write(path, text)
-        .map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display())))
+    let written = if has_suffix(path, "bz2") {
+        bzip2(text).and_then(|packed| lockstep_base::private::write(path, packed))
+    } else {
+        lockstep_base::private::write(path, text)
+    };
+    written.map_err(|error| Failure::new(Exit::Io, format!("{}: {error}", path.display())))
+}
+
+fn bzip2(text: &str) -> io::Result<Vec<u8>> {
+    let mut packed = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::default());
+    packed.write_all(text.as_bytes())?;
+    packed.finish()
 }

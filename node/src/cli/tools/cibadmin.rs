@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use clap::Parser;
 use lockstep_base::exit::Exit;
-use lockstep_base::hex::hex;
 use lockstep_daemon::host::schemas::empty_cib;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::schema::{self, Version};
@@ -382,7 +381,7 @@ pub(super) fn digest(mut xml: Document, on_disk: bool) -> String {
     }
     let compact: String = xml.to_xml().lines().map(str::trim_start).collect();
     let digest = if on_disk { Md5::digest(format!(" {compact}\n")) } else { Md5::digest(compact) };
-    hex(&digest)
+    hex::encode(digest)
 }
 
 /// Where an element is, as an XPath.

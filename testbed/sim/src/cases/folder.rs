@@ -4,6 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use lockstep_base::suffix::has_suffix;
+
 use super::{Case, Unplayable};
 
 /// Upper bound on the size of a CIB, in MiB.
@@ -30,7 +32,7 @@ impl Folder {
                 let entry = entry?;
                 if entry.file_type()?.is_dir() {
                     folders.push(entry.path());
-                } else if entry.path().extension().is_some_and(|it| it == "xml") {
+                } else if has_suffix(&entry.path(), "xml") {
                     paths.push(entry.path());
                 }
             }

@@ -8,6 +8,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::suffix::has_suffix;
+
 use super::super::process::{Cost, Run};
 use super::{Bench, LIMIT, ratio, time};
 
@@ -84,7 +86,7 @@ pub(super) fn measure(bench: &Bench<'_>, folder: &Path) -> io::Result<()> {
     let mut files: Vec<PathBuf> = fs::read_dir(folder)?
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<io::Result<_>>()?;
-    files.retain(|path| path.extension().is_some_and(|end| end == "xml"));
+    files.retain(|path| has_suffix(path, "xml"));
     files.sort();
     if bench.settings.quick {
         files = files.into_iter().step_by(20).collect();

@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use lockstep_base::hex::hex;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{ProgressText, SavedPlanText};
 use lockstep_engine::graph::{GraphActionKind, Synapse};
@@ -71,7 +70,7 @@ fn again(told: &SavedPlanText, cib: &str) -> Result<PlanGraph, String> {
         .map_err(|error| format!("its input cannot be read: {error}"))?;
     let now = Timestamp { seconds: told.now, offset: told.utc_offset };
     let planned = Engine.plan(&cib, told.transition, now, VERSION)?;
-    let digest = hex(&planned.digest);
+    let digest = hex::encode(planned.digest);
     if told.digest.as_ref() != Some(&digest) {
         return Err(format!("digest {digest}, and it was {:?}", told.digest));
     }

@@ -4,6 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use lockstep_base::suffix::has_suffix;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::schema;
 use lockstep_engine::time::{Date, Timestamp};
@@ -56,7 +57,7 @@ impl Bases {
         let mut files = Vec::new();
         for entry in fs::read_dir(folder)? {
             let path = entry?.path();
-            if path.extension().is_some_and(|extension| extension == "xml") {
+            if has_suffix(&path, "xml") {
                 files.push(path);
             }
         }

@@ -75,7 +75,8 @@ const CONSENSUS: Layers = &[
 
 const BASE: Layers = &[
     ("exit", "what an exit code means"),
-    ("hex", "bytes as text"),
+    ("encoding", "the text in a file"),
+    ("suffix", "the kind of a file"),
     ("codec", "structures as bytes"),
     ("process", "which process it is, and whose"),
     ("machine", "the name and the addresses of this machine"),

@@ -9,7 +9,6 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use lockstep_base::hex::hex;
 use lockstep_consensus::durable::{self, Access};
 use lockstep_model::orders::SECRET;
 use md5::{Digest as _, Md5};
@@ -77,7 +76,7 @@ impl<'a> Secret<'a> {
 }
 
 fn sum_of(value: &str) -> String {
-    hex(&Md5::digest(value))
+    hex::encode(Md5::digest(value))
 }
 
 /// The text of a file without blanks at its end; none if there is no such file.

@@ -1,7 +1,6 @@
 //! Derives keys from the secret that all machines of a cluster share, Corosync's `authkey`.
 
 use lockstep_base::codec;
-use lockstep_base::hex::hex;
 use lockstep_consensus::tls::{Authority, TlsError, Validity};
 use ring::hkdf;
 
@@ -50,7 +49,7 @@ impl SharedSecret {
 
     /// Tells one secret from another, and does not reveal it.
     pub fn fingerprint(&self) -> String {
-        hex(&self.derive::<16>(&[b"fingerprint"]))
+        hex::encode(self.derive::<16>(&[b"fingerprint"]))
     }
 
     /// The key by which machines prove to each other that they have the secret.

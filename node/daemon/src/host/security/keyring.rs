@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_base::hex::hex;
 use lockstep_consensus::tls::browsers::Shown;
 use lockstep_consensus::tls::{Certificate, KeyPair, sha256};
 use serde::{Deserialize, Serialize};
@@ -196,12 +195,13 @@ impl Keyring {
     pub(super) fn to_spare(&self) -> String {
         // A map of strings always encodes.
         let json = serde_json::to_string(self).unwrap_or_default();
-        format!("{}\n{json}", hex(&sha256(json.as_bytes())))
+        format!("{}\n{json}", hex::encode(sha256(json.as_bytes())))
     }
 
     /// Reads the spare file; `None` if it is damaged.
     pub(super) fn from_spare(text: &str) -> Option<Self> {
         let (checksum, json) = text.split_once('\n')?;
-        (checksum == hex(&sha256(json.as_bytes()))).then(|| serde_json::from_str(json).ok())?
+        (checksum == hex::encode(sha256(json.as_bytes())))
+            .then(|| serde_json::from_str(json).ok())?
     }
 }

@@ -149,7 +149,7 @@ fn a_token_is_read_as_it_was_written_and_nothing_else_is_one() {
     let text = token.to_string();
     assert_eq!(text.parse(), Ok(token.clone()));
     assert_eq!(format!(" {text}\n").parse(), Ok(token.clone()));
-    assert!(!format!("{token:?}").contains(&hex(&token.secret)));
+    assert!(!format!("{token:?}").contains(&hex::encode(token.secret)));
     for cut in 0..text.len() {
         assert!(text[..cut].parse::<Token>().is_err(), "cut at {cut}");
     }
@@ -158,7 +158,7 @@ fn a_token_is_read_as_it_was_written_and_nothing_else_is_one() {
         text.replace(":4748", ""),
         format!("{text}0"),
         format!("{text}/"),
-        text.replacen(&hex(&token.secret), &"+".repeat(32), 1),
+        text.replacen(&hex::encode(token.secret), &"+".repeat(32), 1),
         "lockstep1/ä".to_owned(),
     ];
     for text in wrong {
@@ -179,7 +179,7 @@ fn a_token_is_good_once_and_for_its_time() {
     // An expired token goes when the next one is given out.
     let stale = give_out(&files, -1).number;
     give_out(&files, 60);
-    let path = files.folder().join(format!("tokens/{}.toml", hex(&stale)));
+    let path = files.folder().join(format!("tokens/{}.toml", hex::encode(stale)));
     assert!(!path.exists());
 }
 

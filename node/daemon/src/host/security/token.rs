@@ -9,7 +9,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-use lockstep_base::hex::{hex, unhex};
+use hex::FromHex;
 use lockstep_consensus::types::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -33,14 +33,15 @@ pub struct Token {
 
 impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Token {} of {}", hex(&self.number), self.address)
+        write!(f, "Token {} of {}", hex::encode(self.number), self.address)
     }
 }
 
 impl fmt::Display for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Token { address, authority, number, secret } = self;
-        let (authority, number, secret) = (hex(authority), hex(number), hex(secret));
+        let (authority, number, secret) =
+            (hex::encode(authority), hex::encode(number), hex::encode(secret));
         write!(f, "{PREFIX}/{address}/{authority}/{number}{secret}")
     }
 }
@@ -60,10 +61,11 @@ impl FromStr for Token {
             return Err(NoToken("it does not begin with lockstep1/"));
         }
         let address = part("the address is missing")?.parse();
-        let authority = unhex(part("the authority's fingerprint is missing")?);
+        let authority = FromHex::from_hex(part("the authority's fingerprint is missing")?).ok();
         let secret = part("the secret is missing")?;
         let halves = secret.split_at_checked(16);
-        let (number, secret) = halves.map_or((None, None), |(n, s)| (unhex(n), unhex(s)));
+        let (number, secret) = halves
+            .map_or((None, None), |(n, s)| (FromHex::from_hex(n).ok(), FromHex::from_hex(s).ok()));
         if parts.next().is_some() {
             return Err(NoToken("there is something behind it"));
         }
@@ -104,12 +106,12 @@ pub struct TokenRecord {
 impl TokenRecord {
     /// The secret as bytes; `None` if the digits are wrong.
     pub fn secret(&self) -> Option<[u8; 16]> {
-        unhex(&self.secret)
+        FromHex::from_hex(&self.secret).ok()
     }
 }
 
 fn name_of(number: &[u8; 8]) -> String {
-    format!("tokens/{}.toml", hex(number))
+    format!("tokens/{}.toml", hex::encode(number))
 }
 
 /// Makes a token, good for `life` seconds.
@@ -128,7 +130,7 @@ pub fn give_out(
         secret: random()?,
     };
     let record = TokenRecord {
-        secret: hex(&token.secret),
+        secret: hex::encode(token.secret),
         admits,
         replaces,
         until: now.saturating_add(life),

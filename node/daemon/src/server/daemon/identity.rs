@@ -3,7 +3,6 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use lockstep_base::hex::hex;
 use lockstep_consensus::durable::{self, Access};
 use lockstep_consensus::log;
 use lockstep_model::cluster::digest_of;
@@ -134,7 +133,7 @@ fn parse(text: &str) -> Result<Identity, String> {
 }
 
 fn checksum(body: &str) -> String {
-    hex(&digest_of(body.as_bytes())[..4])
+    hex::encode(&digest_of(body.as_bytes())[..4])
 }
 
 fn write(path: &Path, identity: &Identity) -> std::io::Result<()> {

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lockstep_base::hex::hex;
 use lockstep_base::moment::Moment;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::parse::Document;
@@ -150,7 +149,8 @@ impl<'c> View<'c> {
     /// The digest of the whole state.
     pub fn digest(&self) -> StateDigest {
         let index = self.cluster().index();
-        let digest = self.core.cached.digest.get(index, || hex(&self.cluster().freeze().digest()));
+        let digest =
+            self.core.cached.digest.get(index, || hex::encode(self.cluster().freeze().digest()));
         StateDigest { index, digest }
     }
 
@@ -340,7 +340,7 @@ impl<'c> View<'c> {
         };
         PlanStatus {
             transition: transition.number,
-            digest: hex(&transition.digest),
+            digest: hex::encode(transition.digest),
             state: state.to_owned(),
             abandoned: transition.aborted.clone(),
             actions: Vec::new(),

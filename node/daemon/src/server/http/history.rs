@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use lockstep_base::hex::hex;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
@@ -184,7 +183,7 @@ pub(crate) fn described(cluster: &Cluster, record: &Record, brief: bool) -> Save
         now: plan.now,
         utc_offset: plan.utc_offset,
         reason: plan.told_reason().to_owned(),
-        digest: plan.digest.as_ref().map(|digest| hex(digest)),
+        digest: plan.digest.map(hex::encode),
         bytes: record.input.len(),
         state: state.to_owned(),
         abandoned: aborted.clone(),

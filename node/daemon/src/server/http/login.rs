@@ -20,7 +20,6 @@ use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use futures_util::StreamExt;
-use lockstep_base::hex::hex;
 use lockstep_consensus::tls::browsers::Shown;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -175,7 +174,7 @@ async fn give(
         token: token.0,
         seconds: TOKEN_LIFE.as_secs(),
         user: name,
-        fingerprint: own.then(|| hex(&shown.fingerprint)),
+        fingerprint: own.then(|| hex::encode(shown.fingerprint)),
     })
     .into_response()
 }

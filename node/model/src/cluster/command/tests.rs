@@ -1,7 +1,5 @@
 //! Tests the encoding of commands, on which groups of mixed versions rely.
 
-use lockstep_base::hex::hex;
-
 use super::*;
 use crate::orders::{Outcome, ResultCode, Status};
 
@@ -76,6 +74,6 @@ fn what_an_entry_looks_like_in_the_log_has_not_changed() {
         (plan, "010002000701770133"),
     ] {
         let bytes = entry(command).encode();
-        assert_eq!(hex(&bytes), known);
+        assert_eq!(hex::encode(&bytes), known);
     }
 }

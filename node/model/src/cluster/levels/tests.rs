@@ -7,14 +7,12 @@ mod logs;
 
 use std::ops::Range;
 
-use lockstep_base::hex::hex;
-
 /// The fingerprint of the states that these seeds lead to, for each of the levels 2 to 6.
 fn fingerprints(seeds: Range<u64>) -> [String; 5] {
     [2, 3, 4, 5, 6].map(|level| {
         let mut hasher = blake3::Hasher::new();
         seeds.clone().for_each(|seed| _ = hasher.update(&logs::play(level, seed)));
-        hex(&hasher.finalize().as_bytes()[..8])
+        hex::encode(&hasher.finalize().as_bytes()[..8])
     })
 }
 

@@ -337,7 +337,7 @@ fn fetch(source: &Source, folder: &Path) -> Result<Option<String>, String> {
         Source::File(path) => {
             let text = bounded::text(&folder.join(path))
                 .map_err(|error| format!("cannot read {source}: {error}"))?;
-            match text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']) {
+            match text.trim_end_matches(['\r', '\n']) {
                 "" => Err(format!("{source} is empty")),
                 value => Ok(Some(value.to_owned())),
             }

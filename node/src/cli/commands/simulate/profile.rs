@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
+use lockstep_base::suffix::has_suffix;
 use lockstep_engine::{Cluster, schema};
 
 use crate::cli::shared::cib_file::{self, Source};
@@ -19,7 +20,7 @@ pub(super) fn run(directory: &Path, repeat: u32) -> Outcome {
         .map_err(refused)?
         .flatten()
         .map(|entry| entry.path())
-        .filter(|path| path.extension().is_some_and(|extension| extension == "xml"))
+        .filter(|path| has_suffix(path, "xml"))
         .filter(|path| path.file_name().is_some_and(|name| !starts_with_dot(name)))
         .collect();
     files.sort();

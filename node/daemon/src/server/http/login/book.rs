@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use lockstep_base::hex::hex;
 use lockstep_consensus::tls::sha256;
 use tokio::time::Instant;
 
@@ -84,7 +83,7 @@ impl Book {
         if self.tokens.len() >= MOST && !self.tokens.contains_key(&user.uid) {
             return None;
         }
-        let secret = hex(&random);
+        let secret = hex::encode(random);
         let entry = Entry { digest: Digest::of(&secret), until: now + TOKEN_LIFE, user };
         self.tokens.insert(entry.user.uid, entry);
         Some(Secret(secret))
@@ -122,7 +121,7 @@ impl Book {
             return Err(Refusal::TooManySessions);
         }
         self.tokens.remove(&user.uid);
-        let secret = hex(&random);
+        let secret = hex::encode(random);
         self.sessions.push(Entry {
             digest: Digest::of(&secret),
             user: user.clone(),
