@@ -264,7 +264,7 @@ impl Bytes {
         let _ = stream.write_all(&bytes).await;
         let _ = stream.shutdown().await;
         let _ = stream.read_to_end(&mut answer).await;
-        String::from_utf8_lossy(&answer).into_owned()
+        String::from_utf8_lossy_owned(answer)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The file operations of the log, on a real or a simulated disk.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Advice, FlockOperation, fadvise, flock};
+use rustix::fs::{Advice, fadvise};
 
 use super::StoreError;
 use crate::durable::is_full;
@@ -140,10 +140,10 @@ impl DiskFolder {
             .write(true)
             .open(path.join(LOCK))
             .map_err(failed("lock"))?;
-        match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
+        match lock.try_lock() {
             Ok(()) => Ok(DiskFolder { path, _lock: lock }),
-            Err(rustix::io::Errno::WOULDBLOCK) => Err(StoreError::Locked { path }),
-            Err(errno) => Err(failed("lock")(errno.into())),
+            Err(TryLockError::WouldBlock) => Err(StoreError::Locked { path }),
+            Err(TryLockError::Error(error)) => Err(failed("lock")(error)),
         }
     }
 }

@@ -85,11 +85,8 @@ impl Replay {
             codec::decode(payload).map_err(|error: CodecError| error.to_string())?;
         let mut last_index = 0;
         for batch in batches {
-            if let Some(pair) = batch.entries.windows(2).find(|pair| !follows(&pair[0], &pair[1])) {
-                return Err(format!(
-                    "entries {} and {} do not follow",
-                    pair[0].index, pair[1].index
-                ));
+            if let Some([a, b]) = batch.entries.array_windows().find(|[a, b]| !follows(a, b)) {
+                return Err(format!("entries {} and {} do not follow", a.index, b.index));
             }
             last_index = last_index.max(batch.entries.last().map_or(0, |last| last.index));
             self.take(batch);

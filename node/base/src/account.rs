@@ -53,9 +53,7 @@ pub fn is_privileged(user: &str) -> bool {
 pub fn members(group: &str) -> BTreeSet<String> {
     let getent = |arguments: &[&str]| {
         let answer = Command::new("getent").args(arguments).output();
-        answer
-            .map(|answer| String::from_utf8_lossy(&answer.stdout).into_owned())
-            .unwrap_or_default()
+        answer.map(|answer| String::from_utf8_lossy_owned(answer.stdout)).unwrap_or_default()
     };
     members_in(&getent(&["group", group]), &getent(&["passwd"]))
 }

@@ -1,12 +1,9 @@
 //! Locks a folder, so that only one process uses it.
 
-use std::fs::{File, Metadata, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions, TryLockError};
 use std::io::ErrorKind;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
-
-use rustix::fs::{FlockOperation, flock};
-use rustix::io::Errno;
 
 use crate::process::Process;
 
@@ -80,9 +77,9 @@ fn lock_file(folder: &Path) -> Result<File, LockError> {
 }
 
 fn lock(file: &File, folder: &Path) -> Result<(), LockError> {
-    flock(file, FlockOperation::NonBlockingLockExclusive).map_err(|error| match error {
-        Errno::WOULDBLOCK => LockError::Taken { path: folder.to_owned() },
-        error => LockError::Io { path: folder.to_owned(), error: error.into() },
+    file.try_lock().map_err(|error| match error {
+        TryLockError::WouldBlock => LockError::Taken { path: folder.to_owned() },
+        TryLockError::Error(error) => LockError::Io { path: folder.to_owned(), error },
     })
 }
 

@@ -167,7 +167,7 @@ impl FromStr for Target {
             None => (place, is_http.then_some(80)),
         };
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-        let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+        let host = match host.strip_circumfix('[', ']') {
             Some(address) if address.parse::<std::net::Ipv6Addr>().is_ok() => address,
             None if !host.is_empty() && host.chars().all(is_name) => host,
             _ => return Err(TargetError::Host),

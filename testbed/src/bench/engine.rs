@@ -254,7 +254,7 @@ impl Bench<'_> {
         }
         for (family, sizes) in grown {
             let cpu: Vec<u64> = sizes.into_iter().map(|(_, lowest)| lowest).collect();
-            let growth = cpu.windows(2).map(|pair| ratio(pair[1], pair[0]));
+            let growth = cpu.array_windows().map(|&[small, large]| ratio(large, small));
             let mut line = format!("{:14}{:>8}", family.name, family.size);
             for &cpu in &cpu {
                 line += &format!("{:>11}", time(cpu));

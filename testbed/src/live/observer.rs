@@ -97,7 +97,7 @@ impl Seen {
     #[must_use]
     pub fn is_settled(&self, hosts: &[usize]) -> bool {
         let told: Vec<_> = hosts.iter().filter_map(|number| self.controllers.get(number)).collect();
-        let equal = told.windows(2).all(|pair| pair[0].1 == pair[1].1)
+        let equal = told.array_windows().all(|[a, b]| a.1 == b.1)
             && told.iter().all(|(status, state)| status.controller.applied == state.index);
         let leader = self.leader().and_then(|leader| self.status(leader));
         let done = leader.is_some_and(|status| {

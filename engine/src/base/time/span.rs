@@ -95,7 +95,7 @@ impl Span {
 
 /// A number of up to ten digits after an optional sign (`:` is accepted as one), and the rest.
 fn scan_value(text: &str) -> Result<(i32, &str), SpanError> {
-    let unsigned = text.strip_prefix(['-', '+', ':']).unwrap_or(text);
+    let unsigned = text.trim_prefix(['-', '+', ':']);
     let len = unsigned.bytes().take(10).take_while(u8::is_ascii_digit).count();
     if len == 0 {
         return Err(SpanError::NumberExpected);

@@ -147,7 +147,7 @@ fn compare_numbers(a: &str, b: &str) -> Option<Ordering> {
 /// `.` and `e`, so `-0` is not a number.
 fn number(written: &str) -> Option<f64> {
     let text = written.trim_start_matches(is_space);
-    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let unsigned = text.trim_prefix(['-', '+']);
     let sign = if text.starts_with('-') { -1.0 } else { 1.0 };
     let begins = |word: &str| {
         unsigned.get(..word.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(word))

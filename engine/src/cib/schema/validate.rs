@@ -397,8 +397,8 @@ fn check_references(
     let by_id_and_place =
         |a: &Reference, b: &Reference| by_id(a, b).then(a.element.cmp(&b.element));
     sort_by_hash(&mut ids, |id| id.hash, by_id_and_place);
-    let pairs = ids.windows(2).filter(|pair| pair[0].hash == pair[1].hash);
-    let repeated = pairs.map(|pair| (pair[0].id(document), pair[1].id(document), pair[1].element));
+    let pairs = ids.array_windows().filter(|[a, b]| a.hash == b.hash);
+    let repeated = pairs.map(|[a, b]| (a.id(document), b.id(document), b.element));
     let first_by_id =
         repeated.filter(|(id, next, _)| id == next).map(|(id, _, element)| (id, element)).min();
     if let Some((id, element)) = first_by_id {

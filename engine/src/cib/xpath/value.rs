@@ -87,7 +87,7 @@ impl Value {
 /// The number in a text: digits with an optional point and minus sign, nothing else.
 pub(super) fn number(text: &str) -> f64 {
     let text = text.trim_matches([' ', '\t', '\r', '\n']);
-    let digits = text.strip_prefix('-').unwrap_or(text);
+    let digits = text.trim_prefix('-');
     let is_number = digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
         && digits.bytes().any(|byte| byte.is_ascii_digit());
     if is_number { text.parse().unwrap_or(f64::NAN) } else { f64::NAN }

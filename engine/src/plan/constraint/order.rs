@@ -310,8 +310,8 @@ impl Reader<'_> {
                 }
             }
         } else if sequential {
-            for pair in members.windows(2) {
-                self.order(terms, &step(pair[0], &task), &step(pair[1], &task), meaning);
+            for &[first, then] in members.array_windows() {
+                self.order(terms, &step(first, &task), &step(then, &task), meaning);
             }
         }
         let Some(task) = inverse(&task).filter(|_| symmetry != Symmetry::Asymmetric && sequential)
@@ -319,8 +319,8 @@ impl Reader<'_> {
             return Ok(());
         };
         let meaning = effects(kind, &task, Symmetry::Inverse);
-        for pair in members.windows(2) {
-            self.order(terms, &step(pair[1], &task), &step(pair[0], &task), meaning);
+        for &[first, then] in members.array_windows() {
+            self.order(terms, &step(then, &task), &step(first, &task), meaning);
         }
         Ok(())
     }

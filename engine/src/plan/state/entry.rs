@@ -212,11 +212,8 @@ impl<'t> Scan<'t> {
         let is_blank = |byte: &u8| matches!(byte, b'\t'..=b'\r' | b' ');
         let blanks = self.0.bytes().take_while(is_blank).count();
         let text = &self.0[blanks..];
-        let mut end = text.bytes().take(limit).take_while(|byte| !is_blank(byte)).count();
-        while !text.is_char_boundary(end) {
-            end -= 1;
-        }
-        let (word, rest) = text.split_at(end);
+        let end = text.bytes().take(limit).take_while(|byte| !is_blank(byte)).count();
+        let (word, rest) = text.split_at(text.floor_char_boundary(end));
         self.0 = rest;
         (!word.is_empty()).then_some(word)
     }

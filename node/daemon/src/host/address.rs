@@ -93,7 +93,7 @@ pub(crate) fn link_local(text: &str) -> String {
 /// The names that the system has for an address, in the form of a line of `/etc/hosts`.
 pub(crate) fn reverse_look_up(ip: IpAddr) -> String {
     let asked = Command::new("getent").args(["hosts", &ip.to_string()]).output();
-    asked.map(|asked| String::from_utf8_lossy(&asked.stdout).into_owned()).unwrap_or_default()
+    asked.map(|asked| String::from_utf8_lossy_owned(asked.stdout)).unwrap_or_default()
 }
 
 /// Reads the address of a controller's API: HOST or HOST:PORT.

@@ -13,7 +13,7 @@ fn newest(folder: &Path, prefix: &str) -> Option<(u32, u32)> {
     let files = std::fs::read_dir(folder).ok()?;
     let names = files.filter_map(|file| file.ok()?.file_name().into_string().ok());
     let versions = names.filter_map(|name| {
-        let version = name.strip_prefix(prefix)?.strip_prefix('-')?.strip_suffix(".rng")?;
+        let version = name.strip_prefix(prefix)?.strip_circumfix('-', ".rng")?;
         let (major, minor) = version.split_once('.')?;
         Some((major.parse().ok()?, minor.parse().ok()?))
     });

@@ -243,8 +243,8 @@ fn restore_children(cib: &mut Document, element: ElementId, before: Side<'_>, af
     if let Some(last) = order.last().filter(|last| is_resource(cib, **last)) {
         cib.move_to(*last, element);
     }
-    for pair in order.windows(2).rev() {
-        cib.move_before(pair[0], pair[1]);
+    for &[element, next] in order.array_windows().rev() {
+        cib.move_before(element, next);
     }
 }
 

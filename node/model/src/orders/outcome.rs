@@ -212,8 +212,5 @@ impl Outcome {
 
 /// Shortens a text to at most `max` bytes without splitting a character.
 fn cut_at_char(text: &mut String, max: usize) {
-    if text.len() > max {
-        let end = (0..=max).rev().find(|&at| text.is_char_boundary(at)).unwrap_or(0);
-        text.truncate(end);
-    }
+    text.truncate(text.floor_char_boundary(max));
 }

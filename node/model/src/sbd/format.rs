@@ -115,7 +115,7 @@ impl Mailbox {
     /// The mailbox as it is read back from a disk, which cuts long names.
     pub(super) fn as_stored(&self) -> Self {
         let sender: Vec<u8> = self.sender.bytes().take(NAME_AT.len()).collect();
-        Self { message: self.message, sender: String::from_utf8_lossy(&sender).into_owned() }
+        Self { message: self.message, sender: String::from_utf8_lossy_owned(sender) }
     }
 }
 

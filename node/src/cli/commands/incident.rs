@@ -223,8 +223,7 @@ fn plans_around(live: &Live, number: u64, within_s: u64) -> Result<Vec<PastPlan>
     let mut plans = vec![middle];
     for (side, beyond_pause) in [(earlier, 1), (later, 0)] {
         let times: Vec<i64> = [at].into_iter().chain(side.iter().map(|entry| entry.now)).collect();
-        let close =
-            times.windows(2).take_while(|pair| pair[0].abs_diff(pair[1]) <= within_s).count();
+        let close = times.array_windows().take_while(|&&[a, b]| a.abs_diff(b) <= within_s).count();
         for entry in side.into_iter().take((close + beyond_pause).min(MAX_PLANS / 2)) {
             let plan = fetch(entry)?;
             if services(&plan.cib) != wanted {

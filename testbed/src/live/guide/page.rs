@@ -79,7 +79,7 @@ pub fn with_sections(page: &str, wanted: impl Fn(&str) -> bool) -> String {
     let mut bounds: Vec<usize> = begins.collect();
     bounds.insert(0, 0);
     bounds.push(page.len());
-    let sections = bounds.windows(2).map(|pair| &page[pair[0]..pair[1]]);
+    let sections = bounds.array_windows().map(|&[start, end]| &page[start..end]);
     let kept = sections.map(|section| {
         if wanted(section) {
             section.to_owned()

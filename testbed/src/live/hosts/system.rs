@@ -24,7 +24,7 @@ pub fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
     let output =
         output.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", line())))?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(String::from_utf8_lossy_owned(output.stdout));
     }
     let said = String::from_utf8_lossy(&output.stderr);
     let printed = String::from_utf8_lossy(&output.stdout);

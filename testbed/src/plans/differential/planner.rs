@@ -182,7 +182,7 @@ fn without_program(errors: &str) -> String {
     errors
         .lines()
         .filter(|line| !line.starts_with("Schema validation of configuration is disabled"))
-        .map(|line| line.strip_prefix("crm_simulate: ").unwrap_or(line))
+        .map(|line| line.trim_prefix("crm_simulate: "))
         .filter(|line| !line.starts_with("DEBUG: "))
         .fold(String::new(), |text, line| text + line + "\n")
 }

@@ -157,7 +157,7 @@ fn ignored(source: &str) -> Option<usize> {
     if source.starts_with("/*") {
         return Some(until(2, "*/"));
     }
-    let raw = source.strip_prefix('b').unwrap_or(source).strip_prefix('r');
+    let raw = source.trim_prefix('b').strip_prefix('r');
     if let Some(raw) = raw {
         let marks = raw.len() - raw.trim_start_matches('#').len();
         if raw[marks..].starts_with('"') {

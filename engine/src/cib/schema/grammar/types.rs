@@ -112,7 +112,7 @@ fn is_infinity(value: &str) -> bool {
 }
 
 fn is_integer(value: &str) -> bool {
-    let digits = value.strip_prefix(['-', '+']).unwrap_or(value);
+    let digits = value.trim_prefix(['-', '+']);
     !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit())
 }
 
@@ -125,7 +125,7 @@ fn has_nonzero_digit(value: &str) -> bool {
 }
 
 fn digit_value(value: &str) -> Option<u8> {
-    let digits = value.strip_prefix('+').unwrap_or(value);
+    let digits = value.trim_prefix('+');
     let digit = digits.trim_start_matches('0');
     match digit.as_bytes() {
         [digit @ b'1'..=b'9'] => Some(digit - b'0'),

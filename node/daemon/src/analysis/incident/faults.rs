@@ -22,9 +22,9 @@ pub(super) fn find(
     inputs: &[Document],
 ) -> Option<(usize, Vec<TimedFault>)> {
     let steps: Vec<(u32, Vec<Fault>)> = inputs
-        .windows(2)
+        .array_windows()
         .zip(plans.iter().skip(1))
-        .map(|(pair, plan)| (plan.at, between(&pair[0], &pair[1], plan.now())))
+        .map(|([before, after], plan)| (plan.at, between(before, after, plan.now())))
         .collect();
     let is_bad = |fault: &Fault| !matches!(fault, Fault::MachineReturns { .. });
     let first = steps.iter().position(|(_, faults)| faults.iter().any(is_bad))?;

@@ -123,8 +123,7 @@ async fn run(program: &Path, arguments: Vec<&str>) -> Result<(), String> {
         ..Invocation::default()
     };
     let finished = process::run(invocation, |_| ()).await;
-    let output =
-        String::from_utf8_lossy(&[&*finished.stdout, &*finished.stderr].concat()).into_owned();
+    let output = String::from_utf8_lossy_owned([&*finished.stdout, &*finished.stderr].concat());
     tracing::info!(program = %program.display(), ?arguments, output, "rolling restart");
     let last: String =
         output.trim().lines().last().unwrap_or("no output").chars().take(MAX_REASON).collect();

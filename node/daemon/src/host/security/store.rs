@@ -8,7 +8,6 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use lockstep_consensus::tls::{Credentials, TlsError};
-use rustix::fs::{FlockOperation, flock};
 
 use super::SecurityError;
 use super::files::Files;
@@ -119,7 +118,7 @@ impl Files {
 
     fn find(&self) -> Result<Found, SecurityError> {
         let read = |name| match std::fs::read(self.path(name)) {
-            Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+            Ok(bytes) => Ok(Some(String::from_utf8_lossy_owned(bytes))),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) => Err(self.io(name, error)),
         };
@@ -163,7 +162,7 @@ impl Files {
             ErrorKind::NotFound => self.missing(Part::Node),
             _ => self.io("", error),
         })?;
-        flock(&folder, FlockOperation::LockExclusive).map_err(|error| self.io("", error.into()))?;
+        folder.lock().map_err(|error| self.io("", error))?;
         Ok(folder)
     }
 }

@@ -64,7 +64,7 @@ impl ConfError {
 pub(crate) fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)?.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(String::from_utf8_lossy_owned(bytes))
 }
 
 /// The beginning of a text from a file, for a message.
@@ -132,7 +132,7 @@ pub fn sections(text: &str) -> Result<Sections<'_>, ConfError> {
 /// Parses a sysconfig file. Other lines than assignments are skipped, as systemd skips them.
 pub(crate) fn variables(text: &str) -> Vec<Entry<'_>> {
     let entries = lines(text).filter_map(|(line, text)| {
-        let (key, value) = text.strip_prefix("export ").unwrap_or(text).split_once('=')?;
+        let (key, value) = text.trim_prefix("export ").split_once('=')?;
         let value = value.trim().trim_matches(['"', '\'']);
         Some(Entry { line, key: key.trim().to_owned(), value })
     });

@@ -110,7 +110,7 @@ impl Certificates {
             if let Some(pending) = self.core.others.get().and_then(|all| all.question(id, request))
                 && let Ok(Ok(Answer { code: 200, body })) = timeout(ANSWER_TIME, pending).await
             {
-                self.trust(authority, String::from_utf8_lossy(&body).into_owned()).await?;
+                self.trust(authority, String::from_utf8_lossy_owned(body)).await?;
                 return Ok(true);
             }
         }

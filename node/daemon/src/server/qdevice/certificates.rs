@@ -51,7 +51,7 @@ fn export(database: &Path, nickname: &str) -> io::Result<Credentials> {
         if !output.status.success() {
             return Err(failed(&String::from_utf8_lossy(&output.stderr)));
         }
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(output.stdout))
     };
     let certificate = |nickname| run("certutil", &["-d", "sql:.", "-L", "-a", "-n", nickname]);
     run("pk12util", &["-d", "sql:.", "-n", nickname, "-o", "key.p12", "-K", "", "-W", ""])?;

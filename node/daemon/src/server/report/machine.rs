@@ -100,7 +100,7 @@ fn said_by(program: &str, arguments: &[&str]) -> Option<String> {
         .stderr(Stdio::null())
         .output();
     let output = output.ok().filter(|output| output.status.success())?;
-    Some(String::from_utf8_lossy(&output.stdout).into_owned())
+    Some(String::from_utf8_lossy_owned(output.stdout))
 }
 
 fn versions(config: &Config) -> String {

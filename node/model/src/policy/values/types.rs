@@ -119,9 +119,7 @@ impl ValueType {
             Self::Number { least, takes_infinity } => whole(value).is_some_and(|number| {
                 number >= *least && (*takes_infinity || i32::try_from(number).is_ok())
             }),
-            Self::Percentage => {
-                whole(value.strip_suffix('%').unwrap_or(value)).is_some_and(|number| number >= 0)
-            }
+            Self::Percentage => whole(value.trim_suffix('%')).is_some_and(|number| number >= 0),
             Self::Word(words) => words.iter().any(|word| word.eq_ignore_ascii_case(value)),
         }
     }

@@ -118,7 +118,7 @@ impl Remote {
             for remark in told.lines().filter_map(|line| line.strip_prefix("lockstep: ")) {
                 output::remark(&format!("{host}: {remark}"));
             }
-            return Ok(String::from_utf8_lossy(&ended.stdout).into_owned());
+            return Ok(String::from_utf8_lossy_owned(ended.stdout));
         }
         let lines: Vec<&str> = told.lines().filter(|line| !line.trim().is_empty()).collect();
         let last = lines[lines.len().saturating_sub(SHOWN)..].join("\n");

@@ -82,7 +82,7 @@ fn wrong_option(cib: &Document, pair: ElementId) -> Option<String> {
 /// A manifest is not a template, so `${NAME}` would be the value itself.
 fn unexpanded(cib: &Document, pair: ElementId) -> Option<String> {
     let (name, value) = nvpairs::name_and_value(cib, pair)?;
-    let variable = value.strip_prefix("${")?.strip_suffix('}')?;
+    let variable = value.strip_circumfix("${", '}')?;
     let is_name = variable.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     is_name.then(|| format!("'{value}' is not expanded: write {name}.env = \"{variable}\""))
 }

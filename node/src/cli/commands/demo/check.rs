@@ -344,10 +344,10 @@ impl Story {
                     digests.extend(self.local.client(at).digest().await.ok());
                 }
                 let all = digests.len() == self.local.controllers.len();
-                if all && digests.windows(2).all(|pair| pair[0] == pair[1]) {
+                if all && digests.array_windows().all(|[a, b]| a == b) {
                     return Ok(digests.swap_remove(0));
                 }
-                let same_index = digests.windows(2).all(|pair| pair[0].index == pair[1].index);
+                let same_index = digests.array_windows().all(|[a, b]| a.index == b.index);
                 if all && same_index {
                     return broken(&format!("controllers differ at one index: {digests:?}"));
                 }

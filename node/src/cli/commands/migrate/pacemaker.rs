@@ -155,7 +155,7 @@ fn run(name: &str, arguments: &[&str], on: Option<(&Path, String)>) -> Result<St
     let failed = |error| Failure::new(Exit::OsError, format!("{name}: {error}"));
     let output = command.stdin(given.map_err(failed)?).output().map_err(failed)?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(String::from_utf8_lossy_owned(output.stdout));
     }
     let told = String::from_utf8_lossy(&output.stderr);
     let message = format!("Pacemaker's {name}: {}\n{}", output.status, told.trim());

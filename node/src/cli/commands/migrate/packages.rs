@@ -125,7 +125,7 @@ fn end_of_path(agent: &str) -> Option<String> {
 /// What a program prints; nothing if it cannot be run.
 fn output_of(program: &str, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).stdin(Stdio::null()).output();
-    output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
+    output.map(|output| String::from_utf8_lossy_owned(output.stdout)).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -193,7 +193,7 @@ fn systemctl(arguments: &[&str]) -> Result<String, Failure> {
     let output =
         output.map_err(|error| Failure::new(Exit::OsError, format!("{command}: {error}")))?;
     if output.status.success() {
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(output.stdout))
     } else {
         let told = String::from_utf8_lossy(&output.stderr);
         let message = format!("{command}: {}\n{}", output.status, told.trim());

@@ -91,7 +91,7 @@ fn orders(cib: &Document, constraint: ElementId) -> Vec<Order<'_>> {
         let task = cib.attr(set, "action").unwrap_or("start");
         let members = Vec::from_iter(cib.children(set).filter_map(|it| Some((cib.id(it)?, task))));
         if is_on(set, "sequential") {
-            pairs.extend(members.windows(2).map(|pair| (pair[0], pair[1])));
+            pairs.extend(members.array_windows().map(|&[first, then]| (first, then)));
         }
         pairs.extend(before.iter().flat_map(|first| members.iter().map(|then| (*first, *then))));
         before = if is_on(set, "require-all") { members } else { Vec::new() };

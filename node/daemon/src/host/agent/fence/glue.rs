@@ -35,7 +35,7 @@ pub fn installed(extra: Option<&Path>) -> Vec<String> {
             let files = std::fs::read_dir(root.join(folder)).into_iter().flatten().flatten();
             found.extend(files.filter_map(|file| {
                 let file = file.file_name();
-                let name = file.to_str()?.strip_prefix(prefix)?.strip_suffix(suffix)?;
+                let name = file.to_str()?.strip_circumfix(prefix, suffix)?;
                 Some(format!("{family}{name}"))
             }));
         }

@@ -121,7 +121,7 @@ impl Hypervisor {
         let finished = process::run(invocation, |_| ()).await;
         match finished.ended {
             Ended::Exited(status) if status.success() => {
-                Ok(String::from_utf8_lossy(&finished.stdout).into_owned())
+                Ok(String::from_utf8_lossy_owned(finished.stdout))
             }
             Ended::Exited(_) => {
                 let said = String::from_utf8_lossy(&finished.stderr);

@@ -17,7 +17,7 @@ const OVERRIDE: &str = "50-lockstep.conf";
 /// The unit that an agent's name means.
 pub(super) fn name(kind: &str) -> String {
     let extension = extension(kind).unwrap_or(SERVICE);
-    let stem = kind.strip_suffix(extension).unwrap_or(kind);
+    let stem = kind.trim_suffix(extension);
     let instance = if stem.ends_with('@') { INSTANCE } else { "" };
     format!("{stem}{instance}{extension}")
 }
@@ -25,7 +25,7 @@ pub(super) fn name(kind: &str) -> String {
 /// The agent's name by which a unit file goes, if it can be a resource.
 pub(super) fn kind_of_file(path: &str) -> Option<&str> {
     let file = path.rsplit('/').next().unwrap_or(path);
-    extension(file).map(|_| file.strip_suffix(SERVICE).unwrap_or(file))
+    extension(file).map(|_| file.trim_suffix(SERVICE))
 }
 
 /// The description of a unit that has an override.
