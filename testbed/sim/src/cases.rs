@@ -23,6 +23,7 @@ use lockstep_model::policy::admit;
 use super::cib::EPOCH;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::scenario::Scenario;
+use super::script::Choices;
 use super::variants::{Variant, spare_running_machines};
 use super::world::{Event, World};
 use services::Service;
@@ -128,8 +129,16 @@ impl Case {
     }
 
     /// Gives a scenario the machines of this case. Returns the variant of the run.
-    pub(super) fn fit(&self, seed: u64, scenario: &mut Scenario) -> Option<Variant> {
-        let (setup, variant) = self.setup(seed);
+    pub(super) fn fit(
+        &self,
+        seed: u64,
+        setup: Setup,
+        scenario: &mut Scenario,
+        choices: &mut Choices,
+    ) -> Option<Variant> {
+        // A setting, because the size depends on it: shrinking must not drop it.
+        let variants = [None, Some(Variant::Unfenced), Some(Variant::Witness)];
+        let variant = choices.variant("variant", self.setup(seed).1, &variants);
         let numbered = self.members + usize::from(variant == Some(Variant::Witness));
         scenario.voters = match setup.size {
             Size::Halves => numbered,

@@ -85,8 +85,8 @@ pub struct Args {
     /// Play each seed with the improvements that act by themselves, and without: they must do no harm
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "cib", "from", "select", "shrink", "script", "compare", "plant", "plants"])]
     with_and_without: bool,
-    /// Take each seed's configuration from the CIBs in FOLDER, in turn
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "from", "select", "shrink", "script", "compare", "plants"])]
+    /// Take each seed's configuration from the CIBs in FOLDER, in turn; with --script, the CIB that a script names
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "from", "select", "compare", "plants"])]
     configurations: Option<PathBuf>,
     /// Run the seeds in FILE
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "replay", "plants"])]
@@ -154,16 +154,16 @@ pub fn run(args: Args) -> io::Result<ExitCode> {
     if args.plants {
         return Ok(plant_all(&args, jobs));
     }
-    if let Some(folder) = &args.configurations {
-        return cases::play(&args, folder, bug, jobs).map(exit_code);
-    }
     if !args.script.is_empty() {
         return scripts::play(&args, bug, jobs);
+    }
+    if let Some(folder) = &args.configurations {
+        return cases::play(&args, folder, bug, jobs).map(exit_code);
     }
     if let Some(seed) = args.replay {
         let simulation = args.traced(args.simulation(seed, bug));
         return match &args.shrink {
-            Some(path) => scripts::write(&simulation, path),
+            Some(path) => scripts::write(&simulation, None, path).map(exit_code),
             None => print_replay(&args, &simulation.run(), &options(&simulation)).map(exit_code),
         };
     }

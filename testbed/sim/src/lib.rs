@@ -160,9 +160,15 @@ impl Simulation {
 
     /// Plays the run on a given configuration.
     fn run_case(&self, case: &Arc<Case>) -> Report {
-        let mut world = World::of_case(&Self { mode: Mode::Mixed, ..self.clone() }, case);
+        self.run_on(Some(case), Choices::default()).0
+    }
+
+    /// Plays the run on a given configuration, or else on one that the choices make.
+    fn run_on(&self, case: Option<&Arc<Case>>, choices: Choices) -> (Report, Choices) {
+        let Some(case) = case else { return self.run_with(choices) };
+        let mut world = World::of_case(&Self { mode: Mode::Mixed, ..self.clone() }, case, choices);
         let finding = find(|| world.run());
-        self.report(world, finding).0
+        self.report(world, finding)
     }
 
     fn report(&self, world: World, finding: Option<Finding>) -> (Report, Choices) {

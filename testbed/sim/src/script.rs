@@ -12,21 +12,27 @@ mod tests;
 mod text;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use toml::Table;
 
+use crate::cases::Case;
 use crate::mode::Mode;
 use crate::{Bug, Report, Simulation};
 pub(crate) use choices::Choices;
 pub(crate) use shrink::{TRIAL_RUNS, shrink};
 
 /// A cluster, and the events that once made it break a rule.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub(crate) struct Script {
     /// The rule that was broken.
     pub(crate) rule: String,
     mode: Mode,
+    /// The name of the file with its configuration, unless the story has the resources.
+    pub(crate) case_name: Option<String>,
+    /// That configuration, once it has been read.
+    pub(crate) case: Option<Arc<Case>>,
     /// The planted bug with which the rule still has to break.
     pub(crate) plant: Option<Bug>,
     /// The seed of the first run. Further runs count up from it.
@@ -134,7 +140,7 @@ impl Script {
     }
 
     pub(crate) fn play(&self, simulation: &Simulation) -> (Report, Choices) {
-        simulation.run_with(Choices::following(self.story.clone()))
+        simulation.run_on(self.case.as_ref(), Choices::following(self.story.clone()))
     }
 
     pub(crate) fn event_count(&self) -> usize {

@@ -176,9 +176,10 @@ impl World {
         Self::with(simulation, setup, choices, None)
     }
 
-    pub(super) fn of_case(simulation: &Simulation, case: &Arc<Case>) -> Self {
+    pub(super) fn of_case(simulation: &Simulation, case: &Arc<Case>, mut choices: Choices) -> Self {
         let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
-        Self::with(&simulation, case.setup(simulation.seed).0, Choices::default(), Some(case))
+        let setup = case.setup(simulation.seed).0.chosen(&mut choices);
+        Self::with(&simulation, setup, choices, Some(case))
     }
 
     fn with(
@@ -200,7 +201,7 @@ impl World {
         let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
         let upgrade = may_upgrade.then(|| Upgrade::of(seed, &mut choices)).flatten();
         let variant = match case {
-            Some(case) => case.fit(seed, &mut scenario),
+            Some(case) => case.fit(seed, setup, &mut scenario, &mut choices),
             None => Variant::of(simulation, setup, &mut scenario, &mut choices),
         };
         let has_runbooks = setup.operator == Operator::Runbooks;

@@ -50,12 +50,20 @@ impl Folder {
         &self.files[(seed % self.files.len() as u64) as usize]
     }
 
+    pub(crate) fn named(&self, name: &str) -> Option<&File> {
+        self.files.iter().find(|file| file.name() == name)
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.files.len()
     }
 }
 
 impl File {
+    pub(crate) fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
     pub(crate) fn case(&self) -> Result<&Arc<Case>, &Unplayable> {
         let read = || {
             let bytes = lockstep_base::bounded::bytes(&self.path, MAX_MIB);

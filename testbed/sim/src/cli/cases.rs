@@ -5,9 +5,10 @@ use std::io;
 use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
 
-use super::{Args, in_file, plant_option, print_finding, print_replay, told};
+use super::{Args, in_file, plant_option, print_finding, print_replay, scripts, told};
 use crate::campaign::{Outcome, in_parallel};
 use crate::cases::folder::Folder;
+use crate::mode::Mode;
 use crate::output::say;
 use crate::{Bug, Simulation};
 
@@ -22,6 +23,10 @@ pub(super) fn play(args: &Args, path: &Path, bug: Option<Bug>, jobs: usize) -> i
     if let Some(seed) = args.replay {
         let file = folder.of_seed(seed);
         let case = file.case().map_err(|why| in_file(&file.path, why))?;
+        if let Some(script) = &args.shrink {
+            let simulation = Simulation { bug, ..Simulation::new(seed, Mode::Mixed) };
+            return scripts::write(&simulation, Some((file.name(), case.clone())), script);
+        }
         let report = args.traced(args.simulation(seed, bug)).run_case(case);
         return print_replay(args, &report, &options(seed));
     }

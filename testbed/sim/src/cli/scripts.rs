@@ -5,9 +5,12 @@ use std::io::{self, Read};
 use std::ops::ControlFlow::Continue;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use super::{Args, exit_code, in_file, plant_option, print_finding, print_replay};
 use crate::campaign::in_parallel;
+use crate::cases::Case;
+use crate::cases::folder::Folder;
 use crate::output::say;
 use crate::script::{Failure, Script, TRIAL_RUNS, shrink};
 use crate::{Bug, Simulation};
@@ -15,15 +18,22 @@ use crate::{Bug, Simulation};
 /// Upper bound on the size of a script.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// Writes the script of a finding. Fails if that script would not outlast a change of the timing.
-pub(super) fn write(simulation: &Simulation, path: &Path) -> io::Result<ExitCode> {
+/// Writes the script of a finding. Returns whether that script would outlast a change of the timing.
+pub(super) fn write(
+    simulation: &Simulation,
+    case: Option<(String, Arc<Case>)>,
+    path: &Path,
+) -> io::Result<bool> {
     if path.exists() {
         return Err(in_file(path, "this file exists: choose another name, or delete it"));
     }
     let progress = |script: &Script| {
-        say!("{} events in {} lines", script.event_count(), script.to_string().lines().count())
+        let text = script.to_string();
+        say!("{} events in {} lines", script.event_count(), text.lines().count());
+        // An interrupted run leaves its shortest script. The last write below reports errors.
+        fs::write(path, text).ok();
     };
-    let shrunk = shrink(simulation, progress).map_err(io::Error::other)?;
+    let shrunk = shrink(simulation, case, &progress).map_err(io::Error::other)?;
     let (script, hits) = (&shrunk.script, shrunk.hits);
     say!("\n{script}");
     fs::write(path, script.to_string()).map_err(|error| in_file(path, error))?;
@@ -38,7 +48,7 @@ pub(super) fn write(simulation: &Simulation, path: &Path) -> io::Result<ExitCode
             "This script depends on its seed. Use it to find the cause, and write a test in the crate at fault."
         );
     }
-    Ok(exit_code(hits > 0))
+    Ok(hits > 0)
 }
 
 pub(super) fn play(args: &Args, bug: Option<Bug>, jobs: usize) -> io::Result<ExitCode> {
@@ -52,6 +62,13 @@ pub(super) fn play(args: &Args, bug: Option<Bug>, jobs: usize) -> io::Result<Exi
     for path in &args.script {
         let mut script = read(path).map_err(|error| in_file(path, error))?;
         script.plant = bug.or(script.plant);
+        if let Some(name) = &script.case_name {
+            let Some(folder) = &args.configurations else {
+                say!("SKIPPED: {} needs --configurations, a folder with {name}", path.display());
+                continue;
+            };
+            script.case = Some(read_case(folder, name).map_err(|error| in_file(folder, error))?);
+        }
         scripts.push((path, script));
     }
     let mut failed = 0;
@@ -85,6 +102,12 @@ fn read(path: &Path) -> io::Result<Script> {
         return Err(io::Error::other(format!("a script has at most {MAX_BYTES} bytes")));
     }
     text.parse().map_err(io::Error::other)
+}
+
+fn read_case(path: &Path, name: &str) -> io::Result<Arc<Case>> {
+    let folder = Folder::open(path)?;
+    let file = folder.named(name).ok_or_else(|| io::Error::other(format!("it has no {name}")))?;
+    file.case().cloned().map_err(|why| in_file(&file.path, why))
 }
 
 fn print_failure(path: &Path, script: &Script, failure: Failure) {

@@ -1,9 +1,12 @@
 //! Cuts the run of a finding down to the events and resources that it needs.
 
+use std::sync::Arc;
+
 use toml::Value;
 
 use super::text::MAX_RUNS;
 use super::{Choices, Script, Story};
+use crate::cases::Case;
 use crate::mode::{Mode, Setup};
 use crate::{Finding, Simulation};
 
@@ -42,20 +45,22 @@ pub(crate) enum ShrinkError {
 /// Records a run that breaks a rule, and removes parts for as long as that rule breaks. Shows each step to `progress`.
 pub(crate) fn shrink(
     simulation: &Simulation,
-    progress: fn(&Script),
+    case: Option<(String, Arc<Case>)>,
+    progress: &dyn Fn(&Script),
 ) -> Result<Shrunk, ShrinkError> {
     let Simulation { seed, mode, bug, .. } = *simulation;
     if !mode.has_scripts() || !simulation.adapted_mode().has_scripts() {
         return Err(ShrinkError::Mode);
     }
-    let (report, choices) = simulation.run_with(Choices::recording());
+    let (case_name, case) = case.unzip();
+    let (report, choices) = simulation.run_on(case.as_ref(), Choices::recording());
     let finding = report.finding.ok_or(ShrinkError::NoFinding)?;
     let story = choices.into_recorded();
     let events_before = story.events.len();
     let rule = finding.rule.to_owned();
     // The story has the setup.
     let mode = if let Mode::Cluster(_) = mode { Mode::Cluster(Setup::default()) } else { mode };
-    let script = Script { rule, mode, plant: bug, seed, runs: MIN_RUNS, story };
+    let script = Script { rule, mode, case_name, case, plant: bug, seed, runs: MIN_RUNS, story };
     let seeds = Vec::from_iter((0..TRIES as u64).map(|run| seed.wrapping_add(run)));
     let mut shrinker = Shrinker { script, finding, seeds, hits: 1, progress };
     if !shrinker.accept(shrinker.script.story.clone()) {
@@ -64,7 +69,7 @@ pub(crate) fn shrink(
     while shrinker.drop_events() | shrinker.drop_features() {}
     let trial = (0..TRIAL_RUNS).map(|run| seed.wrapping_add(TRIES as u64 + run));
     let hits = trial.filter_map(|seed| shrinker.breaks(&shrinker.script.story, seed)).count();
-    let script = Script { seed: shrinker.seeds[0], runs: runs_for(hits), ..shrinker.script };
+    let script = Script { runs: runs_for(hits), ..shrinker.script };
     Ok(Shrunk { script, events_before, hits })
 }
 
@@ -74,16 +79,16 @@ fn runs_for(hits: usize) -> u64 {
     if hits == 0 { MIN_RUNS } else { (MISSES.log(miss).ceil() as u64).clamp(MIN_RUNS, MAX_RUNS) }
 }
 
-struct Shrinker {
+struct Shrinker<'a> {
     script: Script,
     finding: Finding,
     /// The seeds to try. The first `hits` of them break the rule with the present story.
     seeds: Vec<u64>,
     hits: usize,
-    progress: fn(&Script),
+    progress: &'a dyn Fn(&Script),
 }
 
-impl Shrinker {
+impl Shrinker<'_> {
     /// Drops all events, then halves of them, and so on down to single ones. Returns whether any went.
     fn drop_events(&mut self) -> bool {
         let before = self.script.event_count();
@@ -137,6 +142,7 @@ impl Shrinker {
         let Some(used) = used.filter(|_| hits.len() >= self.hits) else { return false };
         self.seeds.sort_by_key(|seed| !hits.contains(seed));
         (self.script.story, self.hits) = (used, hits.len());
+        self.script.seed = self.seeds[0];
         (self.progress)(&self.script);
         true
     }
@@ -144,7 +150,8 @@ impl Shrinker {
     /// The story as a run has recorded it, if that run breaks the rule.
     fn breaks(&self, story: &Story, seed: u64) -> Option<Story> {
         let simulation = Simulation { bug: self.script.plant, ..self.script.simulation(seed) };
-        let (report, choices) = simulation.run_with(Choices::following(story.clone()));
+        let choices = Choices::following(story.clone());
+        let (report, choices) = simulation.run_on(self.script.case.as_ref(), choices);
         is_same(&report.finding?, &self.finding).then(|| choices.into_recorded())
     }
 }

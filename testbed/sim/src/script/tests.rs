@@ -115,8 +115,9 @@ fn a_finding_shrinks_to_a_script_that_needs_no_particular_seed() {
         bug: Some(Bug::StartBeforeFencing),
         ..Simulation::new(seed, Mode::Cluster(Setup::default()))
     };
-    let shrunk =
-        (0..40).find_map(|seed| shrink(&planted(seed), |_| {}).ok()).expect("the bug is found");
+    let shrunk = (0..40)
+        .find_map(|seed| shrink(&planted(seed), None, &|_| {}).ok())
+        .expect("the bug is found");
     assert!(shrunk.script.event_count() <= 2, "{}", shrunk.script);
     Script { seed: 1_000, ..shrunk.script }.check().unwrap();
 }

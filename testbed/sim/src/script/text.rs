@@ -46,6 +46,7 @@ pub(crate) enum ScriptError {
 struct File {
     rule: String,
     mode: String,
+    case: Option<String>,
     plant: Option<String>,
     seed: u64,
     runs: u64,
@@ -72,7 +73,8 @@ impl FromStr for Script {
     type Err = ScriptError;
 
     fn from_str(text: &str) -> Result<Self, ScriptError> {
-        let File { rule, mode, plant, seed, runs, events, with, cluster } = toml::from_str(text)?;
+        let File { rule, mode, case, plant, seed, runs, events, with, cluster } =
+            toml::from_str(text)?;
         let mode = read_mode(&mode).ok_or(ScriptError::Mode(mode))?;
         let plant = plant.map(|name| Bug::by_name(&name).ok_or(ScriptError::Bug(name)));
         if !(1..=MAX_RUNS).contains(&runs) {
@@ -82,7 +84,16 @@ impl FromStr for Script {
         check_ranges(Section::With, &with)?;
         let events = events.into_iter().enumerate().map(read_event).collect::<Result<_, _>>()?;
         let story = Story { cluster, with, events };
-        Ok(Self { rule, mode, plant: plant.transpose()?, seed, runs, story })
+        Ok(Self {
+            rule,
+            mode,
+            case_name: case,
+            case: None,
+            plant: plant.transpose()?,
+            seed,
+            runs,
+            story,
+        })
     }
 }
 
@@ -129,6 +140,9 @@ impl fmt::Display for Script {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "rule = {}", Value::from(self.rule.as_str()))?;
         writeln!(f, "mode = \"{}\"", self.mode.options().trim())?;
+        if let Some(name) = &self.case_name {
+            writeln!(f, "case = {}", Value::from(name.as_str()))?;
+        }
         if let Some(bug) = self.plant {
             writeln!(f, "plant = \"{}\"", bug.name())?;
         }
