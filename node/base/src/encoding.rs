@@ -97,7 +97,8 @@ fn after(text: &str, cause: Cause) -> DecodeError {
 /// The encoding in an XML declaration, and the place of `encoding="NAME"`.
 fn declared(bytes: &[u8]) -> Option<(&str, Range<usize>)> {
     let head = bytes[..bytes.len().min(MAX_DECLARATION)].utf8_chunks().next()?.valid();
-    let (declaration, _) = head.split_once("?>").filter(|_| head.starts_with("<?xml"))?;
+    let (declaration, _) = head.split_once("?>")?;
+    declaration.strip_prefix("<?xml")?.strip_prefix(char::is_whitespace)?;
     let start = declaration.find("encoding")?;
     let value =
         declaration[start + "encoding".len()..].trim_start().strip_prefix('=')?.trim_start();
