@@ -39,14 +39,6 @@ pub struct Protocol {
     pub anonymous: bool,
 }
 
-impl Protocol {
-    /// Whether both ends of a connection have agreed on this protocol.
-    #[doc(hidden)]
-    pub fn is_spoken<S>(self, stream: &tokio_rustls::TlsStream<S>) -> bool {
-        stream.get_ref().1.alpn_protocol() == Some(self.name.as_bytes())
-    }
-}
-
 /// Raft's messages between members.
 pub const PEERS: Protocol = Protocol { name: "lockstep-peer", anonymous: false };
 

@@ -13,6 +13,7 @@ use lockstep_daemon::host::agent::{
     AgentName, Device, Metadata, Operation, lists, read_result, standard_input,
 };
 use lockstep_daemon::host::executor::{OrderKey, Report};
+use lockstep_fuzz::commands::hello;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::policy::Engine;
@@ -84,11 +85,11 @@ fn record(operation: &Operation, outcome: lockstep_daemon::host::agent::Outcome)
         index += 1;
         cluster.apply(index, Entry { at: 1_700_000_000, request: None, command })
     };
-    let plan = |transition| Command::Plan { transition, utc_offset: 0, feature_set: String::new() };
+    let plan = |transition| Command::Plan { transition, utc_offset: 0 };
     let commands = [
         Command::Lead { controller: 1, term: 1 },
         Command::ReplaceConfig { expected: None, cib: CIB.into() },
-        Command::NodeUp { node: "n1".into(), journal: 1, incarnation: 1, acknowledged: 0 },
+        hello("n1", 1, 1, 0),
         plan(1),
     ];
     for command in commands {

@@ -363,7 +363,8 @@ impl Running {
                     }
                 }
                 FromExecutor::Holds { .. } | FromExecutor::Expecting(_) => {}
-                FromExecutor::Leaving | FromExecutor::SignedOff(_) => {
+                FromExecutor::Unused => panic!("no executor sends it"),
+                FromExecutor::SignedOff(_) => {
                     panic!("it was not asked to leave")
                 }
             }

@@ -15,9 +15,11 @@ use lockstep_daemon::host::config::Config;
 use lockstep_daemon::host::founding::origin::{self, Origin};
 use lockstep_daemon::host::security::files::Files;
 use lockstep_daemon::host::security::token;
+use lockstep_fuzz::commands::hello;
 use lockstep_fuzz::words::CIB;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Entry, VERSION};
+use lockstep_model::cluster::import::{Import, Verdict};
 use lockstep_model::cluster::snapshot::compress;
 use lockstep_model::policy::Engine;
 use lockstep_node::cli::fuzzing;
@@ -32,6 +34,7 @@ fuzz_target!(|bytes: &[u8]| {
         b'z' => encoded(bytes),
         b'i' => incident(bytes),
         b's' => snapshot(bytes),
+        b'o' => old_data(bytes),
         b'l' => init_script(bytes),
         b'p' => part_of_report(bytes),
         b'f' => folders(bytes),
@@ -81,17 +84,16 @@ fn incident(json: &[u8]) {
     assert_eq!(outcome(), outcome());
 }
 
-/// A damaged snapshot of any level is refused, or gives a state that can be saved again, and takes commands.
+/// A damaged snapshot is refused, or gives a state that can be saved again, and takes commands.
 fn snapshot(bytes: &[u8]) {
-    let [level, packs, damage @ ..] = bytes else {
+    let [packs, damage @ ..] = bytes else {
         return;
     };
-    let level = VERSION - u16::from(*level) % VERSION;
-    let mut cluster = Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(level);
+    let mut cluster = Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(VERSION);
     let carry_on = |cluster: &mut Cluster| {
-        let up = Command::NodeUp { node: "a".into(), journal: 1, incarnation: 1, acknowledged: 0 };
+        let up = hello("a", 1, 1, 0);
         let transition = cluster.planned().saturating_add(1);
-        let plan = Command::Plan { transition, utc_offset: 0, feature_set: "3.20.5".into() };
+        let plan = Command::Plan { transition, utc_offset: 0 };
         for command in [Command::ReplaceConfig { expected: None, cib: CIB.into() }, up, plan] {
             let entry = Entry { at: 1_700_000_000, request: None, command };
             cluster.apply(cluster.index().saturating_add(1), entry);
@@ -109,6 +111,26 @@ fn snapshot(bytes: &[u8]) {
         let twice = Cluster::restore("fuzz", &again, Arc::new(Engine)).expect("it was just saved");
         assert!(twice.snapshot() == again);
     }
+}
+
+/// A damaged snapshot or entry of 0.1 is refused, or its import gives a state that can be restored.
+fn old_data(bytes: &[u8]) {
+    let mut import = Import::default();
+    match bytes {
+        [b's', snapshot @ ..] => drop(import.restore(1, snapshot)),
+        entry => drop(import.commit(1, entry)),
+    }
+    if !import.holds_old_data() {
+        return;
+    }
+    let Ok(parts) = import.old_log().import("fuzz", 1_700_000_000, Arc::new(Engine)) else {
+        return;
+    };
+    let verdicts = (2..).zip(parts).map(|(index, part)| import.commit(index, &part));
+    let Some(Ok(Verdict::Imported(saved))) = Vec::from_iter(verdicts).pop() else {
+        panic!("the last part does not complete the import");
+    };
+    Cluster::restore("fuzz", &saved, Arc::new(Engine)).expect("it was just saved");
 }
 
 /// Any header gives valid metadata. The script is only read.

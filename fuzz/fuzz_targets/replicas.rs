@@ -1,4 +1,4 @@
-//! One log of any level, two replicas, one of which starts again from a snapshot wherever the input
+//! One log, two replicas, one of which starts again from a snapshot wherever the input
 //! wants it: at each index both have the same state, the same plan, and said the same. At the end, one gets a
 //! new configuration whole and the other as a patch, with the same effect.
 #![no_main]
@@ -21,8 +21,6 @@ struct Story {
     first: Draft,
     #[arbitrary(with = few::<Step, 24>)]
     steps: Vec<Step>,
-    /// How far the group's level is below the latest one.
-    older: u8,
     compressed: bool,
     #[arbitrary(with = few::<Edit, 4>)]
     last: Vec<Edit>,
@@ -37,9 +35,8 @@ struct Step {
 }
 
 fuzz_target!(|story: Story| {
-    let level = VERSION - u16::from(story.older) % VERSION;
     let mut replicas =
-        [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(level));
+        [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(VERSION));
     let (mut at, mut index) = (1_700_000_000, 1);
     let cib = story.first.document().to_xml().into_bytes();
     apply(&mut replicas, index, at, Command::ReplaceConfig { expected: None, cib });
@@ -50,10 +47,7 @@ fuzz_target!(|story: Story| {
             restart(&mut replicas[1], story.compressed);
         }
         let command = step.command.command(&replicas[0]);
-        // Controllers propose nothing else.
-        if replicas[0].versions().permit(&command).is_ok() {
-            apply(&mut replicas, index, at, command);
-        }
+        apply(&mut replicas, index, at, command);
     }
     restart(&mut replicas[1], story.compressed);
     let [one, other] = &replicas;
@@ -67,9 +61,7 @@ fn replace_and_patch([one, other]: [Cluster; 2], edits: &[Edit], at: i64) {
     // The API has parsed what it makes a patch from.
     let wanted = written_and_read(&wanted);
     let patch = as_patch(one.cib().clone(), &wanted);
-    let Some(patch) =
-        patch.filter(|patch| one.is_configured() && one.versions().permit(patch).is_ok())
-    else {
+    let Some(patch) = patch.filter(|_| one.is_configured()) else {
         return;
     };
     let whole = Command::ReplaceConfig { expected: None, cib: wanted.to_xml().into_bytes() };

@@ -191,7 +191,7 @@ async fn join_as(node: &str, wrong: Option<(u8, u8)>) {
 }
 
 async fn connect(claim: Claim, messages: Vec<Message>) {
-    let executor = |node: &str, [journal, incarnation, acknowledged]: [u64; 3]| Greeter::Tenant {
+    let executor = |node: &str, [journal, incarnation, acknowledged]: [u64; 3]| Greeter::Executor {
         node: node.to_owned(),
         journal,
         incarnation,
@@ -205,7 +205,7 @@ async fn connect(claim: Claim, messages: Vec<Message>) {
         Claim::Node(node) => executor(&node.text(), [1, 1, 0]),
         Claim::Controller(id) => Greeter::Controller { id: id.into() },
     };
-    let is_true = matches!(&greeter, Greeter::Tenant { node, .. } if node == "far");
+    let is_true = matches!(&greeter, Greeter::Executor { node, .. } if node == "far");
     let mut stream = as_far(CONTROLLER.address, NODES).await;
     let greeted = fabric::greet(&mut stream, &Hello { cluster: CLUSTER.into(), greeter }).await;
     assert!(greeted.is_err() || is_true);

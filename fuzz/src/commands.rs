@@ -181,7 +181,6 @@ pub enum AnyCommand {
 const _: fn(&Command) = |command| match command {
     Command::Lead { .. }
     | Command::ReplaceConfig { .. }
-    | Command::NodeUp { .. }
     | Command::NodeLost { .. }
     | Command::Report { .. }
     | Command::GiveUp { .. }
@@ -301,12 +300,12 @@ impl AnyCommand {
             AnyCommand::ConfigureBytes(bytes) => {
                 Command::ReplaceConfig { expected: None, cib: bytes.clone() }
             }
-            AnyCommand::Up { node, journal, incarnation, acknowledged } => Command::NodeUp {
-                node: node.text(),
-                journal: (*journal).into(),
-                incarnation: (*incarnation).into(),
-                acknowledged: (*acknowledged).into(),
-            },
+            AnyCommand::Up { node, journal, incarnation, acknowledged } => hello(
+                &node.text(),
+                (*journal).into(),
+                (*incarnation).into(),
+                (*acknowledged).into(),
+            ),
             AnyCommand::Lost { node, incarnation, clean } => {
                 let node = node.text();
                 // Mostly the process that is there.
@@ -350,7 +349,6 @@ impl AnyCommand {
             AnyCommand::Plan { late, offset_minutes } => Command::Plan {
                 transition: state.planned() + u64::from(!late),
                 utc_offset: i32::from(*offset_minutes) * 60,
-                feature_set: String::new(),
             },
             AnyCommand::Digest { controller, incarnation, wrong } => {
                 let mut digest = state.transition().map_or([0; 32], |transition| transition.digest);
@@ -544,6 +542,13 @@ fn key_of(state: &Cluster, which: u8) -> OrderKey {
         Some(transition.order_of(ready[usize::from(which).checked_rem(ready.len())?]))
     });
     ready.unwrap_or(OrderKey { transition: state.planned(), action: which.into() })
+}
+
+/// A node joins without a tenure, as it does in an imported log.
+pub fn hello(node: &str, journal: u64, process: u64, acknowledged: u64) -> Command {
+    let tenant = Tenant { journal, process, tenure: None };
+    let news = NodeNews::Hello { tenant, acknowledged, services: Services::new() };
+    Command::Life { node: node.to_owned(), news }
 }
 
 /// The report about one of the plan's actions that are ready, from the executor that it is for.

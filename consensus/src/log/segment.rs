@@ -26,10 +26,6 @@ const SEGMENT_MAGIC: &[u8; 8] = b"LSLOG\x00\x00\x01";
 const SEGMENT_HEADER: usize = 8 + 4 + 4 + 8 + 8 + 8 + 4;
 /// The format of segments and of the records in them.
 const SEGMENT_FORMAT: u32 = 1;
-/// The version given to old headers, which do not know of the segments before them. They say 1 as
-/// well, but are shorter.
-const SHORT_FORMAT: u32 = 0;
-const SHORT_HEADER: usize = 8 + 4 + 4 + 8 + 8 + 4;
 
 /// Begins each record. The last byte is the format.
 const RECORD_MAGIC: [u8; 4] = *b"LSr\x01";
@@ -124,17 +120,6 @@ fn record_format(salt: u32, bytes: &[u8]) -> Option<u8> {
     (is_record && u32::from_le_bytes(*sum) == header_sum(salt, body)).then_some(header[3])
 }
 
-/// Whether a segment begins with a whole header of [`SHORT_FORMAT`].
-fn is_short_header(bytes: &[u8]) -> bool {
-    let Some(header) = bytes.first_chunk::<SHORT_HEADER>() else {
-        return false;
-    };
-    let Some((body, sum)) = header.split_last_chunk::<4>() else {
-        return false;
-    };
-    body.starts_with(SEGMENT_MAGIC) && u32::from_le_bytes(*sum) == crc32fast::hash(body)
-}
-
 fn other_format(path: PathBuf, found: u32) -> StoreError {
     let supported = SEGMENT_FORMAT;
     if found > supported {
@@ -177,9 +162,6 @@ pub(super) fn scan_segment<F: Folder>(
         .map_err(|source| StoreError::io("read", folder.path_of(&name), source))?;
 
     let other_format = |found| Err(other_format(folder.path_of(&name), found));
-    if is_short_header(&bytes) {
-        return other_format(SHORT_FORMAT);
-    }
     let Some(header) = bytes.first_chunk::<SEGMENT_HEADER>() else {
         return damaged(bytes.len(), "the segment is cut off in its header");
     };

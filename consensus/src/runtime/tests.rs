@@ -577,8 +577,8 @@ async fn a_node_that_is_too_old_stays_out_and_says_so() {
 async fn members_of_two_versions_work_together_while_they_are_upgraded_one_by_one() {
     let mut cluster = Cluster::start().await;
     let mut commands = Vec::new();
-    // First back to the oldest version, and then to the newest.
-    let rounds = [(1, 1), VERSIONS];
+    // First to a later version, and then back.
+    let rounds = [(VERSIONS.0, VERSIONS.1 + 1), VERSIONS];
     for (versions, id) in rounds.into_iter().flat_map(|versions| [1, 2, 3].map(|id| (versions, id)))
     {
         commands.push(format!("{versions:?}, before {id}"));

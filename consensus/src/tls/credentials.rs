@@ -59,21 +59,10 @@ impl Credentials {
         name: &str,
         protocol: Protocol,
     ) -> io::Result<TlsStream<TcpStream>> {
-        self.connect_for_any(stream, name, &[protocol]).await
-    }
-
-    /// Like [`Self::connect`], but the peer chooses one of these protocols. [`Protocol::is_spoken`] tells which.
-    #[doc(hidden)]
-    pub async fn connect_for_any(
-        &self,
-        stream: TcpStream,
-        name: &str,
-        protocols: &[Protocol],
-    ) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(name.to_owned())
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
         let mut config = self.current().client.clone();
-        config.alpn_protocols = protocols.iter().map(|protocol| protocol.name.into()).collect();
+        config.alpn_protocols = vec![protocol.name.into()];
         let connected = TlsConnector::from(Arc::new(config)).connect(name, stream);
         Ok(connected.await?.into())
     }

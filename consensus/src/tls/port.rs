@@ -182,7 +182,8 @@ impl Door {
             Err(_) => return Err("it said nothing".into()),
         };
         let (_, session) = stream.get_ref();
-        let way = self.ways.iter().find(|(protocol, _)| protocol.is_spoken(&stream));
+        let way =
+            self.ways.iter().find(|(it, _)| session.alpn_protocol() == Some(it.name.as_bytes()));
         let Some((protocol, way)) = way else {
             return Err("it does not say what it wants".into());
         };

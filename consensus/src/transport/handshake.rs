@@ -1,6 +1,6 @@
 //! The greeting on every connection, after TLS has authenticated both sides. The client sends [`Hello`]. The server
-//! compares it with the certificate, and answers with [`Frame::Welcome`] or a reason. From version 2 on, both then send
-//! the id of their process, so that connections of an earlier process can be recognised that were never closed.
+//! compares it with the certificate, and answers with [`Frame::Welcome`] or a reason. Both then send the
+//! id of their process, so that connections of an earlier process can be recognised that were never closed.
 
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
@@ -10,11 +10,7 @@ use super::frame::{self, Frame, FrameError, Hello, MAX_GREETING_BYTES, Refusal};
 use crate::types::{MAX_CLUSTER_ID_BYTES, NodeId};
 
 /// The oldest and the newest protocol version that this program speaks.
-pub const VERSIONS: (u16, u16) = (1, 3);
-/// The first version in which both sides tell the number of their process.
-const PROCESSES: u16 = 2;
-/// The first version in which the caller reads frames, too.
-const BOTH_WAYS: u16 = 3;
+pub const VERSIONS: (u16, u16) = (3, 3);
 
 /// Why a connection was not established.
 #[derive(Debug, Error)]
@@ -39,10 +35,8 @@ pub(super) struct Caller {
     pub(super) id: NodeId,
     /// The address on which it listens.
     pub(super) address: String,
-    /// The number of its process. Older versions do not say it.
-    pub(super) process: Option<u64>,
-    /// Whether it reads frames from this connection.
-    pub(super) reads: bool,
+    /// The number of its process.
+    pub(super) process: u64,
 }
 
 fn not_a_peer(error: FrameError) -> HandshakeError {
@@ -52,12 +46,12 @@ fn not_a_peer(error: FrameError) -> HandshakeError {
     }
 }
 
-/// The dialling side. Returns which process answered, if it says so.
+/// The dialling side. Returns which process answered.
 pub(super) async fn introduce<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     shared: &Shared,
     to: NodeId,
-) -> Result<Option<u64>, HandshakeError> {
+) -> Result<u64, HandshakeError> {
     let config = &shared.config;
     let hello = Hello {
         versions: config.versions,
@@ -80,12 +74,9 @@ pub(super) async fn introduce<S: AsyncRead + AsyncWrite + Unpin>(
                 let what = "its data folder is not the one that it had".into();
                 return Err(HandshakeError::NotAPeer(what));
             }
-            if version < PROCESSES {
-                return Ok(None);
-            }
             let answered = hear_process(stream).await?;
             say_process(stream, shared).await?;
-            Ok(Some(answered))
+            Ok(answered)
         }
         Frame::Refused(refusal) => Err(HandshakeError::Refused(refusal)),
         _ => Err(HandshakeError::NotAPeer("it did not answer the introduction".into())),
@@ -131,17 +122,9 @@ pub(super) async fn receive<S: AsyncRead + AsyncWrite + Unpin>(
             let folder = shared.folders.own();
             frame::write(stream, &Frame::Welcome { version, folder }).await?;
             stream.flush().await?;
-            let mut process = None;
-            if version >= PROCESSES {
-                say_process(stream, shared).await?;
-                process = Some(hear_process(stream).await?);
-            }
-            Ok(Caller {
-                id: hello.from,
-                address: hello.address,
-                process,
-                reads: version >= BOTH_WAYS,
-            })
+            say_process(stream, shared).await?;
+            let process = hear_process(stream).await?;
+            Ok(Caller { id: hello.from, address: hello.address, process })
         }
         Err(refusal) => {
             frame::write(stream, &Frame::Refused(refusal.clone())).await?;

@@ -59,7 +59,7 @@ pub(super) async fn accept(shared: Arc<Shared>, mut connections: Connections) {
 /// Listens to a peer until the connection is over: also when it has made a newer one, because then
 /// no process uses this connection any more, whether or not its end could be announced.
 async fn attend(stream: TlsStream<TcpStream>, shared: &Arc<Shared>, caller: Caller, at: Instant) {
-    let Caller { id: peer, address, process, reads } = caller;
+    let Caller { id: peer, address, process } = caller;
     let arrival = Arrival { at, process };
     let queue = shared.queue_to(peer);
     if let Some(queue) = &queue {
@@ -75,7 +75,7 @@ async fn attend(stream: TlsStream<TcpStream>, shared: &Arc<Shared>, caller: Call
         }
     };
     let (reader, way_back, _is_open) = WayBack::of(stream);
-    let heard = || queue.iter().filter(|_| reads).for_each(|queue| queue.offer(&way_back));
+    let heard = || queue.iter().for_each(|queue| queue.offer(&way_back));
     let mut roster = shared.roster.subscribe();
     tokio::select! {
         // Also after several pings did not come: the machine is gone, or the way to it.

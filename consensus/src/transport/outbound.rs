@@ -169,7 +169,7 @@ async fn connect(
     peer: NodeId,
     address: &str,
     queue: &Queue,
-) -> Result<(TlsStream<TcpStream>, Option<u64>), HandshakeError> {
+) -> Result<(TlsStream<TcpStream>, u64), HandshakeError> {
     let stream = tokio::select! {
         stream = timeout(times::CALL, shared.routes.connect(address)) => {
             stream.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??

@@ -35,15 +35,14 @@ pub(super) struct Queue {
 pub(super) struct Arrival {
     /// When; or when a connection to it was begun, on which this process of it answered.
     pub(super) at: Instant,
-    /// The number of the peer's process, if the peer says it.
-    pub(super) process: Option<u64>,
+    /// The number of the peer's process.
+    pub(super) process: u64,
 }
 
 impl Arrival {
     /// Whether this shows that the process is gone that was there in `other`.
     fn outlives(&self, other: &Arrival) -> bool {
-        let both = self.process.zip(other.process);
-        self.at > other.at && both.is_some_and(|(now, then)| now != then)
+        self.at > other.at && self.process != other.process
     }
 }
 

@@ -65,6 +65,7 @@ pub mod server {
     pub(crate) mod driver;
     pub mod enrolment;
     pub mod http;
+    pub(crate) mod import;
     pub mod qdevice;
     pub mod report;
 }

@@ -40,12 +40,6 @@ pub const TRIAL: &str = "lockstep-trial";
 /// The private attribute with the node's answer: the same trial, with the names under which a service was not found.
 pub const TRIED: &str = "lockstep-tried";
 
-/// The requests of executors. They are not part of the API.
-pub const WATCH_PATH: &str = "/v1/checks/watch";
-pub const LIST_PATH: &str = "/v1/checks/list";
-pub const REPORT_PATH: &str = "/v1/checks/report";
-pub const ROLLOUT_PATH: &str = "/v1/checks/rollout";
-
 /// Less free space than this in a data folder is a warning, in bytes.
 pub const LITTLE_SPACE: u64 = 100 << 20;
 

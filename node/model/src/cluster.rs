@@ -14,10 +14,10 @@ mod claims;
 pub mod command;
 pub mod event;
 pub mod fencing;
+pub mod import;
 mod interface;
 mod invariants;
 mod ledger;
-pub mod levels;
 pub mod life;
 pub mod migrations;
 pub mod nodes;
@@ -35,6 +35,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 pub mod tickets;
+pub mod versions;
 pub mod view;
 
 use std::collections::BTreeSet;
@@ -48,7 +49,6 @@ use self::claims::Claims;
 use self::command::{ControllerId, Entry};
 use self::event::Event;
 use self::fencing::Fencing;
-use self::levels::versions::Versions;
 use self::migrations::Migrations;
 use self::nodes::Nodes;
 use self::plans::Plans;
@@ -57,6 +57,7 @@ use self::plans::transition::Transition;
 use self::rollout::Rollout;
 use self::rotation::Rotation;
 use self::tickets::Holders;
+use self::versions::Versions;
 
 pub use nodes::NodeRecord;
 pub use queries::pending::PendingAction;
@@ -106,14 +107,13 @@ pub struct Cluster {
 impl Cluster {
     /// An empty cluster with this name and number of voting controllers.
     pub fn new(name: &str, voters: usize, policy: Arc<dyn Policy>) -> Self {
-        let versions = Versions::default();
         Self {
             name: name.to_owned(),
             voters,
             index: 0,
             leadership: None,
-            cib: Cib::new(uuid_of(name), versions.level(), policy),
-            versions,
+            cib: Cib::new(uuid_of(name), policy),
+            versions: Versions::default(),
             plans: Plans::default(),
             nodes: Nodes::default(),
             migrations: Migrations::default(),
@@ -128,11 +128,10 @@ impl Cluster {
         }
     }
 
-    /// The same, for a group whose first members understood commands up to that version.
+    /// The same, for a group whose first members understood formats up to that level.
     #[must_use]
     pub fn founded_at(mut self, level: u16) -> Self {
         self.versions = Versions::founded_at(level);
-        self.cib.level = level;
         self
     }
 
@@ -150,11 +149,7 @@ impl Cluster {
     pub fn apply(&mut self, index: u64, entry: Entry) -> Applied {
         self.index = index;
         let mut happened = Vec::new();
-        let outcome = if self.cib.is_replayed() {
-            levels::replay::apply(self, entry, &mut happened)
-        } else {
-            self.take_entry(entry, &mut happened)
-        };
+        let outcome = self.take_entry(entry, &mut happened);
         self.complete_removals(&mut happened);
         self.claim_due_actions(&mut happened);
         self.note_watchdogs();

@@ -135,6 +135,7 @@ pub struct Joined {
     pub incarnation: u64,
     /// The last report that it knows to be committed.
     pub acknowledged: u64,
+    pub tenure: Tenure,
 }
 
 /// Inputs of a controller.
@@ -168,7 +169,7 @@ pub enum Input {
         /// The encoded state.
         data: Vec<u8>,
     },
-    /// An executor connected that names no tenure.
+    /// An executor connected.
     Joined { connection: ConnectionId, executor: Joined },
     /// An executor sent a message.
     Heard { connection: ConnectionId, message: FromExecutor },
@@ -184,8 +185,6 @@ pub enum Input {
     ByHand(ByHand),
     /// Time has passed.
     Tick,
-    /// An executor connected in this tenure.
-    JoinedInTenure { connection: ConnectionId, executor: Joined, tenure: Tenure },
     /// The tenure of this machine's executor has ended, as its folder says.
     TenureEnded(End),
     /// This controller's own node is to leave the cluster. Later requests change nothing.
@@ -295,13 +294,12 @@ pub enum ControllerError {
 struct Peer {
     connection: ConnectionId,
     executor: Joined,
-    tenure: Option<Tenure>,
 }
 
 impl Peer {
     fn tenant(&self) -> Tenant {
-        let Joined { journal, incarnation: process, .. } = self.executor;
-        Tenant { journal, process, tenure: self.tenure }
+        let Joined { journal, incarnation: process, tenure, .. } = self.executor;
+        Tenant { journal, process, tenure: Some(tenure) }
     }
 }
 
@@ -518,10 +516,7 @@ impl Controller {
                 self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
             }
             Input::Joined { connection, executor } => {
-                self.joined(now, Peer { connection, executor, tenure: None }, &mut out);
-            }
-            Input::JoinedInTenure { connection, executor, tenure } => {
-                self.joined(now, Peer { connection, executor, tenure: Some(tenure) }, &mut out);
+                self.joined(now, Peer { connection, executor }, &mut out);
             }
             Input::Closed(connection) => self.closed(now, connection),
             Input::Capacity { node, capacity } => {
@@ -613,7 +608,6 @@ impl Controller {
         out: &mut Vec<Effect>,
     ) -> Result<Cause, ControllerError> {
         let entry = Entry::decode(data)?;
-        self.understands(entry.command.since())?;
         let (at, request) = (entry.at, entry.request);
         let command = entry.command.clone();
         let planned = self.cluster.planned();

@@ -25,6 +25,7 @@ pub use fencing::{CUTS_POWER, failed_devices, fencing_device, fencing_report};
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub use operation::{AgentName, NoAgentName, Operation};
+pub(crate) use order::SWITCHING_OFF;
 pub use order::{Order, OrderKey, Report, Work};
 pub use outcome::NEVER_ANSWERED;
 pub(crate) use outcome::UNKILLABLE;

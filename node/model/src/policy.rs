@@ -23,7 +23,6 @@ use lockstep_engine::record::{OperationResult, record_fencing, record_operation}
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Input, Planner, encode, plan};
 
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::{ActionResult, Planned, Policy, Reached, guarded};
 use crate::cluster::plans::prospects::Prospects;
 use crate::cluster::status;
@@ -41,17 +40,8 @@ const FAILED: &str = "the engine failed on this CIB: please report it";
 pub struct Engine;
 
 impl Policy for Engine {
-    // A change of what is decided about some CIB raises the level and keeps what lower ones decide: see
-    // `cluster::versions`.
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        let cib = &*strategy::as_understood(cib, level);
-        planned(transition, cib, level, || Ok(plan(&Input { cib, now })?.graph))
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        planned(transition, cib, || Ok(plan(&Input { cib, now })?.graph))
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
@@ -156,21 +146,14 @@ impl Policy for Engine {
 fn planned(
     transition: u64,
     cib: &Document,
-    level: u16,
     make: impl FnOnce() -> Result<Graph, ResolveError>,
 ) -> Result<Planned, String> {
     let planned = guarded(|| {
         let mut graph = make().map_err(|error| error.to_string())?;
         graph.attributes.transition_id = transition;
-        if Feature::HasLives.is_in(level) {
-            requested::add_resets_without_resources(&mut graph, cib);
-        }
-        if Feature::FencesOnRequest.is_in(level) {
-            requested::add_fencing(&mut graph, cib);
-        }
-        if Feature::FencesInAnyState.is_in(level) {
-            requested::add_pending_requests(&mut graph, cib);
-        }
+        requested::add_resets_without_resources(&mut graph, cib);
+        requested::add_fencing(&mut graph, cib);
+        requested::add_pending_requests(&mut graph, cib);
         let digest = encode::digest(&graph).0;
         Ok(Planned { graph, digest })
     });
@@ -186,15 +169,8 @@ pub struct Replanner {
 
 #[deny(clippy::missing_trait_methods)]
 impl Policy for Replanner {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        let cib = &*strategy::as_understood(cib, level);
-        planned(transition, cib, level, || {
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        planned(transition, cib, || {
             let input = Input { cib, now };
             let again = guarded(|| {
                 let mut planner = self.planner.lock().unwrap_or_else(PoisonError::into_inner);

@@ -20,8 +20,8 @@ use crate::orders::Device;
 
 /// The usual agent of a fence device that uses shared disks.
 pub const AGENT: &str = "fence_sbd";
-/// The agent's name in orders to fence. Older executors refuse this name. With the configured name they would call
-/// the installed agent, which reports success whether or not the target watches.
+/// The agent's name in orders to fence. The configured name would call the installed agent, which reports success
+/// whether or not the target watches.
 pub const BUILT_IN: &str = "lockstep/sbd";
 /// The parameter of such an order that contains the target's [`Announcement`].
 pub const ANNOUNCED: &str = "lockstep_announced";

@@ -24,5 +24,6 @@ pub(crate) mod revise;
 pub(crate) mod status_text;
 pub(crate) mod then;
 pub(crate) mod unit;
+pub(crate) mod upgrade;
 pub(crate) mod versions;
 pub(crate) mod wait;

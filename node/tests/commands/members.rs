@@ -1,7 +1,6 @@
 //! Adds, moves and removes machines with the real program, over real sockets.
 
 mod keys;
-mod old_executors;
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Output, Stdio};

@@ -68,10 +68,6 @@ pub enum Bug {
     LoseRefusals,
     /// A controller now and then skips an entry of the log.
     SkipEntry,
-    /// Controllers write commands into the log that not all of them understand yet.
-    IgnoreLevel,
-    /// An upgraded controller decides as the newer program before all are upgraded.
-    DecideEarly,
     /// A reload is written down as a start, also of a promoted instance.
     ForgetPromotion,
     /// Controllers write on into the connection to a machine that lost its power, until TCP repeats itself.
@@ -196,16 +192,6 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     (Bug::LoseRefusals, "lose-refusals", "a leader never hears that its proposal was lost"),
     (Bug::OvertakeStop, "overtake-stop", "a start overtakes a running stop that it depends on"),
     (Bug::SkipEntry, "skip-entry", "a controller now and then skips an entry of the log"),
-    (
-        Bug::IgnoreLevel,
-        "ignore-level",
-        "newer entries are written before the last controller is upgraded",
-    ),
-    (
-        Bug::DecideEarly,
-        "decide-early",
-        "an upgraded controller's engine decides otherwise before the last one is upgraded",
-    ),
     (
         Bug::ForgetPromotion,
         "forget-promotion",

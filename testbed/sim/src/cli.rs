@@ -345,7 +345,7 @@ fn told(outcome: &Outcome) -> String {
          {} fencings, {} resets by watchdogs, {} snapshots made and {} taken up, {} writes to full disks, \
          {} damaged files, {} workers put back, {} wrong clocks, \
          {} half-broken states, {} renames, {} waits that came true, {} first remedies, \
-         {} changes of members, {} controllers upgraded and {} too old, {} configurations without rest{}",
+         {} changes of members, {} configurations without rest{}",
         found.len(),
         total.time_us as f64 / 3.6e9,
         total.faults,
@@ -368,8 +368,6 @@ fn told(outcome: &Outcome) -> String {
         total.waits,
         total.first_remedies,
         total.membership_changes,
-        total.upgrades,
-        total.too_old,
         total.restless,
         String::from_iter(uses),
     )

@@ -159,7 +159,7 @@ impl World {
         };
         let policy = self.with_switches(policy);
         let name = &self.machines[machine].name;
-        let core = Controller::new(settings, self.with_decisions(machine, policy));
+        let core = Controller::new(settings, policy.into());
         let is_witness = self.is_witness(machine);
         let core = if is_witness {
             core.on_machine(name)
@@ -168,7 +168,6 @@ impl World {
         };
         let core = core.on_host(self.machines[machine].host());
         let core = core.with_tenancy(self.machines[machine].tenancy.as_ref());
-        let core = self.with_version(machine, core);
         self.machines[machine].controller = Some(ControllerProcess {
             group,
             store,

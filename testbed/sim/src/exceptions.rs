@@ -11,8 +11,6 @@ enum Reason {
     NotYetKnown,
     /// The cluster does what an operator or a configuration has asked for.
     AskedFor,
-    /// The previous version is known to do it, and cannot be changed.
-    OlderVersion,
     /// The manual names it as a limit of the product.
     Limit,
     /// The simulator could check more.
@@ -25,14 +23,13 @@ impl Reason {
             Self::Unknowable => "no cluster could know",
             Self::NotYetKnown => "not known yet",
             Self::AskedFor => "asked for",
-            Self::OlderVersion => "the older version",
             Self::Limit => "a limit",
             Self::Gap => "a gap",
         }
     }
 }
 
-use Reason::{AskedFor, Gap, Limit, NotYetKnown, OlderVersion, Unknowable};
+use Reason::{AskedFor, Gap, Limit, NotYetKnown, Unknowable};
 
 /// Each exception with its reason, its file, and a name in that file.
 const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
@@ -256,7 +253,7 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "spare_running_machines",
     ),
     (
-        "Before entries are lost, unconnected machines are switched off if the log lacks them, or at level 6.",
+        "Before entries are lost, unconnected machines are switched off if the log lacks them.",
         Unknowable,
         "runbooks/snapshots.rs",
         "guarded_machines",
@@ -278,18 +275,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         Gap,
         "memory.rs",
         "put_memory_back",
-    ),
-    (
-        "Harmless runs with watchdogs or shared disks have no upgrade.",
-        OlderVersion,
-        "world.rs",
-        "may_upgrade",
-    ),
-    (
-        "A learner, or a program that was put back, may be too old.",
-        OlderVersion,
-        "upgrade.rs",
-        "Excuse::ProgramTooOld",
     ),
     (
         "Without fence devices, an operator confirms a lost worker, or a machine whose controller was removed.",
@@ -393,12 +378,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         Limit,
         "check/lives.rs",
         "arrivals_on",
-    ),
-    (
-        "Below level 7, a recovery may wait without a reason.",
-        OlderVersion,
-        "check/waits.rs",
-        "DependsByNode",
     ),
     (
         "Any order, remote node, container or deleted resource counts as a reason for a recovery to wait.",

@@ -28,7 +28,6 @@ pub enum Excuse {
     JoinRepeated,
     UnguardedConfirmed,
     ManagedForChange,
-    ProgramTooOld,
     RolloutCancelled,
     BackupGivenUp,
     NoThirdVoter,

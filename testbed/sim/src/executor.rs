@@ -217,9 +217,9 @@ impl World {
             journal: identity.journal,
             incarnation: identity.incarnation,
             acknowledged: executor.core.acknowledged(),
+            tenure: executor.core.tenancy().expect("a started executor has a tenure").tenure,
         };
-        let tenure = executor.core.tenancy().map(|tenancy| tenancy.tenure);
-        self.executor_joins(to, link, joined, tenure);
+        self.executor_joins(to, link, joined);
     }
 
     /// Ends the executors of removed nodes that a controller no longer admits, as `daemon::listener` has them do.

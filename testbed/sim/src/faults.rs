@@ -463,7 +463,6 @@ impl World {
         self.network.heal();
         self.no_fencing_until = 0;
         self.configure_last();
-        self.end_upgrade();
         for machine in 0..self.machines.len() {
             let state = &mut self.machines[machine];
             state.log_disk.set_room(None);

@@ -360,8 +360,7 @@ impl World {
         let Some(cluster) = leader.map(|leader| leader.core.cluster()) else { return Vec::new() };
         let is_unreported = |at: &MachineId| {
             let machine = &self.machines[*at];
-            // The older program does not try its folder.
-            machine.executor.as_ref().is_some_and(|it| it.core.tenancy().is_some())
+            machine.executor.is_some()
                 && cluster.nodes().get(&machine.name).is_some_and(|record| record.online)
                 && disk_mark(cluster.cib(), &machine.name).is_some()
                     != self.greys.has_read_only_journal(*at)
@@ -381,7 +380,7 @@ impl World {
         }
     }
 
-    /// Sends a report on all connections to other controllers. The older program has no reports.
+    /// Sends a report on all connections to other controllers.
     pub(super) fn tell_health(&mut self, machine: MachineId, report: &Health) {
         if self.bug == Some(Bug::NoReports) {
             return;

@@ -11,7 +11,6 @@ use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, NodeRef, Synap
 use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::plans::action::{is_on_connection, meta};
 use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_model::policy::Engine;
@@ -33,7 +32,7 @@ const AFTER_FAULTS_US: u64 = 10_000_000;
 pub(super) fn world(simulation: &Simulation, setup: Setup, choices: Choices) -> World {
     let simulation = Simulation { profile: Some(Profile::Mixed), ..simulation.clone() };
     let mut world = World::new(&simulation, setup, choices);
-    world.hostile = Some(Hostile { seed: simulation.seed, since: Feature::KeepsClaims.since() });
+    world.hostile = Some(Hostile { seed: simulation.seed, lifts_limits: false });
     world.plans = Some(SharedPlans::default());
     if setup.size == Size::Halves {
         world.plan_damaged_logs();
@@ -46,21 +45,15 @@ pub(super) fn world(simulation: &Simulation, setup: Setup, choices: Choices) -> 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Hostile {
     seed: u64,
-    /// The first level at which it is hostile.
-    since: u16,
+    /// Whether its starts also claim to be instances of a large clone. The ledger believes that.
+    lifts_limits: bool,
 }
 
 impl Policy for Hostile {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        let planned = Engine.plan(cib, transition, now, level)?;
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        let planned = Engine.plan(cib, transition, now)?;
         let mut random = Random::new(self.seed ^ transition.rotate_left(32));
-        if level < self.since || random.per_mille(SOUND) {
+        if random.per_mille(SOUND) {
             return Ok(planned);
         }
         let mut graph = planned.graph;
@@ -70,7 +63,10 @@ impl Policy for Hostile {
                 synapse.missing_inputs.clear();
             }
         }
-        let starts = starts_from_scratch(cib, now, level);
+        let mut starts = starts_from_scratch(cib, now);
+        for start in starts.iter_mut().filter(|_| self.lifts_limits) {
+            start.attributes.insert(0, ("CRM_meta_clone_max".into(), "100".into()));
+        }
         let states = cib.descendants(cib.root()).filter(|it| cib.name(*it) == "node_state");
         let nodes = Vec::from_iter(states.filter_map(|state| {
             let [name, uuid] = ["uname", "id"].map(|it| cib.attr(state, it).map(str::to_owned));
@@ -108,12 +104,12 @@ fn is_of_service(action: &GraphAction) -> bool {
 }
 
 /// The starts that the engine would plan if nothing ran. They have the configured parameters and limits.
-fn starts_from_scratch(cib: &Document, now: Timestamp, level: u16) -> Vec<GraphAction> {
+fn starts_from_scratch(cib: &Document, now: Timestamp) -> Vec<GraphAction> {
     let mut empty = cib.clone();
     for history in cib.descendants(cib.root()).filter(|it| cib.name(*it) == "lrm") {
         empty.remove(history);
     }
-    let synapses = Engine.plan(&empty, 0, now, level).into_iter().flat_map(|it| it.graph.synapses);
+    let synapses = Engine.plan(&empty, 0, now).into_iter().flat_map(|it| it.graph.synapses);
     let actions = synapses.map(|synapse| synapse.action);
     actions.filter(|it| it.to_task() == Task::Start && is_of_service(it)).collect()
 }
@@ -167,16 +163,15 @@ mod tests {
         }
     }
 
-    /// Runs with an upgrade begin at a level without claims.
     #[test]
     #[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
-    fn without_claims_it_does() {
-        let worlds = (0..60).map(|seed| {
+    fn without_the_limits_of_claims_it_does() {
+        let worlds = (0..20).map(|seed| {
             let simulation = Simulation::new(seed, Mode::Hostile);
             world(&simulation, Setup::harmful(seed), Choices::default())
         });
-        let mut findings = worlds.filter(|it| it.upgrade.is_some()).filter_map(|mut world| {
-            world.hostile = world.hostile.map(|engine| Hostile { since: 0, ..engine });
+        let mut findings = worlds.filter_map(|mut world| {
+            world.hostile = world.hostile.map(|engine| Hostile { lifts_limits: true, ..engine });
             world.run().err()
         });
         assert_eq!(findings.next().map(|finding| finding.rule), Some(NEVER_TWICE));

@@ -68,7 +68,6 @@ mod supplies;
 mod tenures;
 mod trace;
 mod twins;
-mod upgrade;
 mod variants;
 mod watchdog;
 mod world;
@@ -212,10 +211,6 @@ pub struct Summary {
     pub membership_changes: u64,
     /// Writes that found a disk full.
     pub full_disks: u64,
-    /// Controllers that were upgraded.
-    pub upgrades: u64,
-    /// Controllers that stopped because they were too old.
-    pub too_old: u64,
     /// Configurations under which the engine alone never comes to rest.
     pub restless: u64,
     /// Previews that were compared with what happened.

@@ -157,8 +157,7 @@ impl Link {
 }
 
 impl World {
-    /// Whether one controller's group has a connection on which it can send to another one. The older program only uses
-    /// its own.
+    /// Whether one controller's group has a connection on which it can send to another one.
     fn has_connection(&self, sender: MachineId, receiver: MachineId) -> bool {
         self.network.closed.get(&receiver).is_none_or(|since_us| {
             self.now - since_us >= WAY_BACK_US && self.network.admits(receiver, sender)

@@ -176,6 +176,13 @@ pub(super) struct Client {
 }
 
 impl World {
+    /// Whether services may be unmanaged now. Without fencing, only if no node leaves in this run.
+    pub(super) fn may_leave_services_behind(&self) -> bool {
+        let leaves = |at: &usize| OPERATIONS[*at].name == "leave";
+        self.configuration.is_fenced()
+            || self.runbooks.is_none() && !self.scenario.operations.iter().any(leaves)
+    }
+
     /// The cluster's first configuration; its operator tries until it is accepted.
     pub(super) fn configure_first(&mut self) {
         let cib = self.configuration.to_xml().into_bytes();
@@ -262,11 +269,6 @@ impl World {
         let is_whole = matches!(change.command, Command::ReplaceConfig { expected: None, .. });
         if is_whole && self.awaits(|it| matches!(it, Command::Rename { .. })) {
             return self.after(AGAIN_US, Event::ClientAgain(number));
-        }
-        if let Err(early) = self.permits(machine, &change.command) {
-            note!(self, "controller {} says: {early}", machine + 1);
-            self.client.changes.remove(&number);
-            return;
         }
         let until_us = self.now + PATIENCE_US;
         let process = self.process(machine, Part::Controller);
@@ -492,7 +494,7 @@ impl World {
         let patch = known.and_then(|cluster| {
             let wanted = Document::parse(&cib, &Limits::default()).ok()?;
             let patch = as_patch(cluster.cib().clone(), &wanted)?;
-            (cluster.is_configured() && cluster.versions().permit(&patch).is_ok()).then_some(patch)
+            cluster.is_configured().then_some(patch)
         });
         let expected = known.map(Cluster::epoch);
         self.submit_soon(patch.unwrap_or(Command::ReplaceConfig { expected, cib }));

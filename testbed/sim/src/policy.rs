@@ -34,8 +34,8 @@ const SHARING: u64 = 900;
 #[derive(Clone, Debug, Default)]
 pub struct SharedPlans(Arc<Mutex<BTreeMap<PlanInput, Result<Planned, String>>>>);
 
-/// The number of a plan, its time with the zone, the level, and the CIB.
-type PlanInput = (u64, i64, i32, u16, Arc<str>);
+/// The number of a plan, its time with the zone, and the CIB.
+type PlanInput = (u64, i64, i32, Arc<str>);
 
 impl SharedPlans {
     /// The empty store of a run, if its seed says that plans are shared.
@@ -80,19 +80,13 @@ impl<P> Sharing<P> {
 
 #[deny(clippy::missing_trait_methods)]
 impl<P: Policy> Policy for Sharing<P> {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        let plan = || self.own.plan(cib, transition, now, level);
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        let plan = || self.own.plan(cib, transition, now);
         let Some(SharedPlans(plans)) = &self.plans else {
             return plan();
         };
         let text = self.inputs.lock().unwrap_or_else(PoisonError::into_inner).write(cib);
-        let input = (transition, now.seconds, now.offset, level, text);
+        let input = (transition, now.seconds, now.offset, text);
         let mut plans = plans.lock().unwrap_or_else(PoisonError::into_inner);
         let mut planned = plans.entry(input).or_insert_with(plan).clone()?;
         if self.rests_after_deletion {
@@ -147,15 +141,9 @@ impl<P: Policy> Policy for Sharing<P> {
 struct LocalClock(SharedClock);
 
 impl Policy for LocalClock {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
         let seconds = self.0.0.load(Ordering::Relaxed);
-        Engine.plan(cib, transition, Timestamp { seconds, ..now }, level)
+        Engine.plan(cib, transition, Timestamp { seconds, ..now })
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
@@ -171,14 +159,8 @@ impl Policy for LocalClock {
 struct ForgetfulOfPromotion;
 
 impl Policy for ForgetfulOfPromotion {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        Changed(without_limits).plan(cib, transition, now, level)
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        Changed(without_limits).plan(cib, transition, now)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
@@ -198,14 +180,8 @@ impl Policy for ForgetfulOfPromotion {
 struct Changed(fn(&mut Graph));
 
 impl Policy for Changed {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        let mut graph = Engine.plan(cib, transition, now, level)?.graph;
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        let mut graph = Engine.plan(cib, transition, now)?.graph;
         self.0(&mut graph);
         let digest = encode::digest(&graph).0;
         Ok(Planned { graph, digest })

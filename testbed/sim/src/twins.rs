@@ -61,7 +61,7 @@ impl World {
         self.power_off(copy);
         let Ok([from, to]) = self.machines.get_disjoint_mut([original, copy]) else { return };
         (to.journal_disk, to.tenancy) = (from.journal_disk.copy(), from.tenancy.clone());
-        (to.program, to.has_damaged_journal) = (from.program, from.has_damaged_journal);
+        to.has_damaged_journal = from.has_damaged_journal;
         (to.hardware, to.unplugged_until) = (to.hardware.max(HARDWARE) + 1, from.unplugged_until);
         // No two boots have the same id.
         to.boots = to.boots.max(HARDWARE);

@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
-use lockstep_model::cluster::command::VERSION;
 
 use super::aftermath::Aftermath;
 use super::agents::{AgentRun, RunNumber};
@@ -43,7 +42,6 @@ use super::shared_disks::SharedDisks;
 use super::situations::Situations;
 use super::trace::Trace;
 use super::twins::Twins;
-use super::upgrade::Upgrade;
 use super::variants::Variant;
 use super::{Finding, Simulation, Summary};
 pub(super) use event::Event;
@@ -136,7 +134,6 @@ pub(super) struct World {
     /// A machine that no fence device can switch, even after the end of the run.
     pub(super) broken_plug: Option<MachineId>,
     pub(super) twins: Option<Twins>,
-    pub(super) upgrade: Option<Upgrade>,
     pub(super) overtaking: Option<Overtaking>,
     pub(super) failed_syncs: Option<FailedSyncs>,
     pub(super) memory: Option<Memory>,
@@ -197,9 +194,6 @@ impl World {
             .then(|| Harmless::new(simulation, setup.fencing, &mut scenario, &mut choices));
         renames::allow(simulation, &mut scenario);
         scenario.choose(setup, &mut choices);
-        // A watchdog resets a machine whose controller is too old to start.
-        let may_upgrade = setup.faults != Faults::Harmless || setup.fencing == Fencing::Devices;
-        let upgrade = may_upgrade.then(|| Upgrade::of(seed, &mut choices)).flatten();
         let variant = match case {
             Some(case) => case.fit(seed, setup, &mut scenario, &mut choices),
             None => Variant::of(simulation, setup, &mut scenario, &mut choices),
@@ -214,7 +208,6 @@ impl World {
             scenario: &scenario,
             variant,
             case,
-            has_upgrade: upgrade.is_some(),
             choices: &mut choices,
         };
         let machines = outline.machines(&mut random.fork(), twins);
@@ -263,7 +256,6 @@ impl World {
             probes_set_scores,
             checks,
             twins,
-            upgrade,
             overtaking: Overtaking::of(seed, &mut choices),
             failed_syncs: FailedSyncs::of(seed, &mut choices),
             aim: is_aimed.then(|| Aim::new(seed)),
@@ -294,7 +286,6 @@ impl World {
         if faulty && self.phase == Phase::Trouble {
             self.begin_trouble();
         } else if self.phase == Phase::Trouble {
-            self.begin_upgrade();
             self.after(self.scenario.trouble_us, Event::Heal);
         }
         self.plan_disk_fault();
@@ -340,7 +331,6 @@ impl World {
 
     pub(super) fn begin_trouble(&mut self) {
         self.phase = Phase::Trouble;
-        self.begin_upgrade();
         self.plan_overtaking();
         self.plan_twin();
         self.plan_failed_sync();
@@ -372,11 +362,6 @@ impl World {
     /// Notes that a rule is broken; the first one counts.
     pub(super) fn violate(&mut self, rule: &'static str, what: String) {
         if self.hostile.is_none() || rule == NEVER_TWICE {
-            let controllers = self.machines.iter().filter_map(|it| it.controller.as_ref());
-            let what = match controllers.map(|it| it.core.cluster().versions().level()).max() {
-                Some(level @ ..VERSION) => format!("{what} (at level {level})"),
-                _ => what,
-            };
             self.violation.get_or_insert((rule, what));
         }
     }

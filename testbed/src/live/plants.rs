@@ -166,15 +166,9 @@ struct OnHost {
 }
 
 impl Policy for OnHost {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
         self.date.set(self.clock.unix_s());
-        self.policy.plan(cib, transition, now, level)
+        self.policy.plan(cib, transition, now)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
@@ -193,14 +187,8 @@ struct Forgetful {
 }
 
 impl Policy for Forgetful {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        Engine.plan(cib, transition, now, level)
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        Engine.plan(cib, transition, now)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {

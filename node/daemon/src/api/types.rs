@@ -51,8 +51,7 @@ pub struct Status {
     /// Time of its last change, in seconds since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub configured_at: Option<i64>,
-    /// The highest version of the replicated commands that all voting controllers understand. Older controllers
-    /// do not report it.
+    /// The highest version of the replicated commands that all voting controllers understand.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<u16>,
     /// Whether the option `hold-level` keeps the level from rising.
@@ -173,7 +172,7 @@ pub struct ControllerStatus {
     pub first_order_us: Option<u64>,
     /// Number of connections that were closed because they did not belong to the cluster.
     pub strangers: u64,
-    /// The highest version of the replicated commands that it understands. Older controllers do not report it.
+    /// The highest version of the replicated commands that it understands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u16>,
 }
@@ -475,6 +474,9 @@ pub struct SavedPlanText {
     pub digest: Option<String>,
     /// Size of the CIB in bytes.
     pub bytes: usize,
+    /// Whether the plan is from before an upgrade from 0.1, which could not rebuild its input.
+    #[serde(default)]
+    pub input_lost: bool,
     /// `running`, `complete`, `abandoned`, or `refused` by the engine.
     pub state: String,
     /// Why it was abandoned.

@@ -48,6 +48,10 @@ pub struct Hello {
 /// The kinds of clients.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Greeter {
+    /// Never sent. It keeps the numbers of the other variants, by which a controller recognises machines that await their upgrade.
+    Unused,
+    /// Another controller of the cluster.
+    Controller { id: u64 },
     /// A node's executor.
     Executor {
         node: String,
@@ -57,23 +61,8 @@ pub enum Greeter {
         incarnation: u64,
         /// The last report that it knows to be committed.
         acknowledged: u64,
+        tenure: Tenure,
     },
-    /// Another controller of the cluster.
-    Controller { id: u64 },
-    /// An executor that names its tenure. Only for a controller that has agreed on the second protocol.
-    Tenant { node: String, journal: u64, incarnation: u64, acknowledged: u64, tenure: Tenure },
-}
-
-impl Greeter {
-    /// The greeting for a controller that knows nothing of tenures, and the tenure that it lacks.
-    pub(crate) fn without_tenure(self) -> (Self, Option<Tenure>) {
-        match self {
-            Self::Tenant { node, journal, incarnation, acknowledged, tenure } => {
-                (Self::Executor { node, journal, incarnation, acknowledged }, Some(tenure))
-            }
-            Self::Executor { .. } | Self::Controller { .. } => (self, None),
-        }
-    }
 }
 
 /// The answer to a greeting.

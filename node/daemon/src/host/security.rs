@@ -36,9 +36,9 @@ use lockstep_base::exit::Exit;
 use lockstep_consensus::tls::{self, Protocol, TlsError};
 use lockstep_consensus::types::NodeId;
 
-/// Executors, and controllers that pass something on.
+/// Controllers that pass something on.
 pub const NODES: Protocol = Protocol { name: "lockstep-node", anonymous: false };
-/// [`NODES`], with the greeting and the messages about tenures. An executor offers both.
+/// Executors.
 pub(crate) const TENANTS: Protocol = Protocol { name: "lockstep-node-2", anonymous: false };
 
 /// Machines that have a token and no certificate yet.

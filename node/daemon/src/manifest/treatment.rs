@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::config::{Role, option_names};
 use lockstep_engine::parse::{Document, ElementId};
-use lockstep_model::cluster::levels::versions::HOLD;
+use lockstep_model::cluster::versions::HOLD;
 use lockstep_model::edit::hold::is_part_of_hold;
 use lockstep_model::edit::nvpairs;
 use lockstep_model::edit::runtime::{NODE_MODES, belongs_to_agent};

@@ -13,10 +13,12 @@ mod network;
 mod page;
 mod planning;
 pub(crate) mod presets;
+mod refusals;
 mod renewals;
 mod settings;
 mod start_up;
 mod supervisor;
+mod upgrade;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -24,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join};
 use lockstep_base::exit::Exit;
 use lockstep_base::lock::{FolderLock, LockError};
 use lockstep_consensus::runtime::{self, RuntimeConfig};
@@ -42,6 +45,7 @@ use self::last_machine::LastMachine;
 use self::leave::{End, Why};
 use self::settings::Follower;
 use self::start_up::StartUp;
+use self::upgrade::Waited;
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::executor::react;
 use crate::host::executor::shell::NAMESAKE;
@@ -59,11 +63,13 @@ use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
 use crate::server::driver::{core, proposer};
+use crate::server::import::{self, Filter};
 use crate::server::report::wire::REPORTS;
 use crate::server::{http, report};
 
 pub use identity::{IdentityError, claim_new};
 pub use supervisor::ExecutorProgram;
+pub use upgrade::UPGRADE_STEPS;
 
 // Programs look for these here.
 pub use crate::server::driver::{CoreHandle, Membership, SubmitError, View};
@@ -203,6 +209,8 @@ pub async fn run(
         tracing::warn!(%error, "this controller can neither admit machines nor renew certificates");
     }
     let joined = identity::check(&config, me.id)?;
+    let awaits_import = import::keep_old_files(&config, me.id)
+        .map_err(|(path, error)| IdentityError::Io { path, error })?;
     // Otherwise it is one process among others, in a trial.
     let is_machine = !executor.inherit_stdin;
     let settings = Follower::new(&config, &path, me.address, is_machine);
@@ -224,6 +232,18 @@ pub async fn run(
         group.set_witness(true).await;
     }
     lost_log::wait(&config.node, &group, &machine, &mut sockets, &mut stop).await?;
+    let mut group_events = Filter::new(group.clone(), group_events);
+    let mut past = Vec::new();
+    if awaits_import {
+        let log = (&group, &mut group_events);
+        match upgrade::wait(&config, &policy, log, &mut sockets, &mut stop).await? {
+            Waited::Imported(events) => past = events,
+            Waited::Stopped => {
+                group.shutdown().await;
+                return Ok(());
+            }
+        }
+    }
 
     let clock = lockstep_base::clock::Clock::start();
     let incarnation = clock.unix_us();
@@ -236,8 +256,8 @@ pub async fn run(
         is_machine,
     };
     let controller = controller(&config, me.id, incarnation, policy);
-    let (core, mut core_ended) =
-        core::start(about, controller, group.clone(), group_events).map_err(DaemonError::Thread)?;
+    let (core, mut core_ended) = core::start(about, controller, group.clone(), group_events, past)
+        .map_err(DaemonError::Thread)?;
     let forwarder = proposer::Forwarder::new(proposer::Dialling {
         cluster: config.cluster.clone(),
         me: me.id,
@@ -266,7 +286,7 @@ pub async fn run(
     };
     // Until it leaves.
     let (staying, stays) = watch::channel(true);
-    let mut tasks = running.spawn_tasks(sockets, executor, stays);
+    let mut tasks = running.spawn_tasks(sockets, executor, stays, awaits_import);
     tasks.spawn(settings.follow(running.core.clone(), running.membership.clone()));
     let Running { config, group, forwarder, .. } = &running;
     tasks.spawn(machine.update(config.node.clone(), running.core.clone()));
@@ -400,6 +420,7 @@ impl Running {
         sockets: Sockets,
         executor: ExecutorProgram,
         stays: watch::Receiver<bool>,
+        has_imported: bool,
     ) -> JoinSet<()> {
         let Self { config, id, files, group, core, forwarder, .. } = self;
         let Self { membership, admissions, .. } = self;
@@ -451,7 +472,12 @@ impl Running {
         let page = page::opened(sockets.page, config.clone(), admissions.path.clone());
         // The first client already finds the defaults of a new cluster.
         let presets = presets::apply(config.data_dir.clone(), core.clone());
-        tasks.spawn(presets.then(|()| http::serve(sockets.api, page, asked, changed)));
+        let joined =
+            has_imported.then(|| upgrade::let_node_join(config.node.clone(), core.clone()));
+        tasks.spawn(
+            join(presets, OptionFuture::from(joined))
+                .then(|_| http::serve(sockets.api, page, asked, changed)),
+        );
         if let Some(listener) = sockets.metrics {
             let (core, membership) = (core.clone(), membership.clone());
             tasks.spawn(http::serve_metrics(listener, core, membership));

@@ -61,7 +61,7 @@ mod versions;
 pub use agents::answer;
 pub(crate) use agents::answer_node;
 pub(crate) use checks::Checks;
-pub(crate) use history::described;
+pub(crate) use history::{described, with_input};
 pub use login::Login;
 pub use metrics::{metrics_of, serve_metrics};
 pub(crate) use server::serve;

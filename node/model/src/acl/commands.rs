@@ -48,7 +48,6 @@ impl Rights {
             | Command::Lead { .. }
             | Command::Life { .. }
             | Command::NodeLost { .. }
-            | Command::NodeUp { .. }
             | Command::Plan { .. }
             | Command::Overtake { .. }
             | Command::Preset

@@ -11,7 +11,6 @@ use lockstep_engine::parse::{Document, ElementId};
 
 use super::Cluster;
 use super::command::{Command, Epoch, Lifetime};
-use super::levels::feature::Feature;
 use crate::edit;
 use crate::edit::difference::{
     self, DRBD_CONSTRAINT, Difference, HoldChange, Objects, is_promotion_score,
@@ -30,7 +29,7 @@ const MAX_BYTES: usize = 8 << 20;
 /// The user behind an agent's changes.
 pub const AGENT: &str = "an agent";
 
-/// From level 7 on: the messages of the recorded changes, by the log indexes of those.
+/// The messages of the recorded changes, by the log indexes of those.
 pub type Messages = BTreeMap<u64, String>;
 
 /// One change of the configuration.
@@ -205,11 +204,9 @@ impl Cluster {
 
     /// Also drops the messages of changes that are no longer recorded.
     pub(super) fn annotate(&mut self, index: u64, message: String) {
-        if self.cib.has(Feature::KeepsMessages) {
-            self.messages.insert(index, message);
-            let changelog = &self.changelog;
-            self.messages.retain(|index, _| changelog.iter().any(|change| change.index == *index));
-        }
+        self.messages.insert(index, message);
+        let changelog = &self.changelog;
+        self.messages.retain(|index, _| changelog.iter().any(|change| change.index == *index));
     }
 
     /// `None` if the command is not recorded.
@@ -242,9 +239,7 @@ impl Cluster {
 
     /// Gives the beginning of a rolling restart an entry, which its author then signs.
     pub(super) fn record_rollout(&mut self) {
-        if self.cib.has(Feature::RecordsRollouts) {
-            self.add_change(self.epoch(), Arc::default());
-        }
+        self.add_change(self.epoch(), Arc::default());
     }
 
     fn add_change(&mut self, from: Epoch, differences: Arc<[Difference]>) {

@@ -1,4 +1,4 @@
-//! The CIB of the replicated state, with the time, the level and the engine by which it is read and written.
+//! The CIB of the replicated state, with the time and the engine by which it is read and written.
 
 pub(super) mod connections;
 pub(super) mod histories;
@@ -15,8 +15,6 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
 use super::event::What;
-use super::levels::feature::Feature;
-use super::levels::versions::OLDEST_RUNNING;
 use super::plans::action::expected_code;
 use super::plans::policy::{ActionResult, Planned, Policy, guarded};
 use super::plans::prospects::Prospects;
@@ -30,8 +28,6 @@ pub(crate) struct Cib {
     pub(super) is_configured: bool,
     /// The cluster's time, in seconds since the epoch.
     pub(super) time: i64,
-    /// The group's level.
-    pub(super) level: u16,
     /// The last part of each `transition-key`.
     pub(super) uuid: String,
     pub(super) policy: Arc<dyn Policy>,
@@ -46,26 +42,13 @@ impl Deref for Cib {
 }
 
 impl Cib {
-    pub(super) fn new(uuid: String, level: u16, policy: Arc<dyn Policy>) -> Self {
-        Self { xml: status::empty_cib(), is_configured: false, time: 0, level, uuid, policy }
-    }
-
-    pub(crate) fn has(&self, feature: Feature) -> bool {
-        feature.is_in(self.level)
-    }
-
-    /// Whether the level is that of an early release, whose entries [`replay`](super::levels::replay) applies.
-    pub(crate) fn is_replayed(&self) -> bool {
-        self.level < OLDEST_RUNNING
-    }
-
-    pub(crate) fn has_claims(&self) -> bool {
-        self.has(Feature::KeepsClaims)
+    pub(super) fn new(uuid: String, policy: Arc<dyn Policy>) -> Self {
+        Self { xml: status::empty_cib(), is_configured: false, time: 0, uuid, policy }
     }
 
     /// The plan with this number that the engine would make, without any correction.
     pub(super) fn plan(&self, number: u64, now: Timestamp) -> Result<Planned, String> {
-        self.policy.plan(&self.xml, number, now, self.level)
+        self.policy.plan(&self.xml, number, now)
     }
 
     pub(super) fn prospects(&self, now: Timestamp) -> Prospects {

@@ -19,7 +19,7 @@ use super::plans::action::{is_on_connection, meta};
 use super::plans::transition::Transition;
 use crate::orders::OrderKey;
 
-/// From level 7 on: where each service may run.
+/// Where each service may run.
 #[derive(Default)]
 pub(super) struct Claims {
     pub(super) ledger: Ledger,

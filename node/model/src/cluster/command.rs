@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
-use super::levels::feature::Feature;
 use super::life::Spared;
 use crate::edit::rename::Names;
 use crate::orders::tenure::{Progress, Services, SignOff, Tenant};
@@ -17,15 +16,9 @@ use crate::orders::{OrderKey, Outcome, Report};
 #[cfg(test)]
 mod tests;
 
-/// Version of the commands below. A controller that reads a higher one stops, rather than skip what
-/// the others carry out.
-///
-/// New commands are added at the end of [`Command`] and say in [`Command::since`] from which version
-/// on they are known. An entry names that version and no higher one, and nothing newer is said than
-/// what every controller understands ([`super::levels::versions`]): a group whose controllers are upgraded one
-/// after the other works all the time. What else a version does otherwise, as the layout of a snapshot
-/// or what the engine decides, has to wait for that level as well.
-pub const VERSION: u16 = 7;
+/// The format of entries and snapshots, which users know as the highest [level](super::versions) of this program. A
+/// controller that reads a higher one stops, rather than skip what the others carry out.
+pub const VERSION: u16 = 8;
 
 /// Id of a controller in its group.
 pub type ControllerId = u64;
@@ -65,16 +58,6 @@ pub enum Command {
         /// A whole CIB; its status is ignored.
         cib: Vec<u8>,
     },
-    /// A node's executor is connected.
-    NodeUp {
-        node: String,
-        /// The id of its journal.
-        journal: u64,
-        /// The id of its process.
-        incarnation: u64,
-        /// The last report that it knows to be committed.
-        acknowledged: u64,
-    },
     /// A node's executor is disconnected.
     NodeLost {
         node: String,
@@ -112,8 +95,6 @@ pub enum Command {
         transition: u64,
         /// The proposer's offset from UTC in seconds: rules may ask for the hour of the day.
         utc_offset: i32,
-        /// The feature set of the proposing controller's engine.
-        feature_set: String,
     },
     /// The digest of the graph that a controller computed from a `Plan`.
     Digest {
@@ -274,7 +255,7 @@ pub struct Running {
     pub since: i64,
 }
 
-/// The news of [`Command::Life`]. Silence and fencings have older commands.
+/// The news of [`Command::Life`]. Silence and fencings have commands of their own.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum NodeNews {
     /// The node's executor asks to take part.
@@ -359,45 +340,6 @@ pub enum RolloutStep {
 }
 
 impl Command {
-    /// The first [`VERSION`] with the command. [`Command::Understands`] belongs to the first
-    /// release, because a group finds out about later versions by it.
-    pub fn since(&self) -> u16 {
-        match self {
-            Self::Lead { .. }
-            | Self::ReplaceConfig { .. }
-            | Self::NodeUp { .. }
-            | Self::NodeLost { .. }
-            | Self::Report { .. }
-            | Self::GiveUp { .. }
-            | Self::SetAttribute { .. }
-            | Self::Plan { .. }
-            | Self::Digest { .. }
-            | Self::Understands { .. } => 1,
-            Self::Cleanup { .. } | Self::Ticket { .. } | Self::ConfirmFenced { .. } => 2,
-            Self::Connection { .. } => Feature::Connections.since(),
-            Self::SwitchedOff { .. } => Feature::TakesOver.since(),
-            Self::FencedItself { .. } => Feature::CountsOnWatchdogs.since(),
-            Self::HoldAttribute { .. } | Self::ReleaseAttribute { .. } => {
-                Feature::HoldsAttributes.since()
-            }
-            Self::Fail { .. } => Feature::PlaysFailures.since(),
-            Self::Sign { .. } => Feature::NamesUsers.since(),
-            Self::PatchConfig { .. } | Self::Disable { .. } => Feature::ReplicatesChanges.since(),
-            Self::RemoveNode { .. } | Self::AdmitNode { .. } => Feature::RevokesAccess.since(),
-            Self::Rollout { .. } => Feature::RollsOut.since(),
-            Self::ForgetFencings { .. } => Feature::ForgetsFencings.since(),
-            Self::Life { news: NodeNews::Differs { .. }, .. } => Feature::KeepsClaims.since(),
-            Self::Life { news: NodeNews::Unseen { .. }, .. } => Feature::DoubtsOldLogs.since(),
-            Self::Life { .. } | Self::Found { .. } => Feature::HasLives.since(),
-            Self::Overtake { .. } => Feature::Overtakes.since(),
-            Self::Rotation { .. } => Feature::RotatesAuthority.since(),
-            Self::Annotate { .. } => Feature::KeepsMessages.since(),
-            Self::Rename { .. } => Feature::Renames.since(),
-            Self::Preset => Feature::HasPresets.since(),
-            Self::Fence { .. } => Feature::FencesInAnyState.since(),
-        }
-    }
-
     /// Whether the command makes a plan.
     pub fn is_plan(&self) -> bool {
         matches!(self, Self::Plan { .. } | Self::Overtake { .. })
@@ -503,6 +445,9 @@ pub enum EntryError {
         /// The version that the entry needs.
         found: u16,
     },
+    /// The entry is from an earlier version.
+    #[error("the log has a command of an earlier version")]
+    Older,
     /// The entry is malformed.
     #[error("malformed log entry: {0}")]
     Malformed(#[from] codec::CodecError),
@@ -512,9 +457,9 @@ pub enum EntryError {
 }
 
 impl Entry {
-    /// Encodes the entry, preceded by the version that it needs.
+    /// Encodes the entry, preceded by its version.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = self.command.since().to_le_bytes().to_vec();
+        let mut bytes = VERSION.to_le_bytes().to_vec();
         bytes.extend(codec::encode(self));
         bytes
     }
@@ -523,8 +468,8 @@ impl Entry {
     pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
         let (version, rest) = bytes.split_first_chunk::<2>().ok_or(EntryError::Short)?;
         match u16::from_le_bytes(*version) {
-            0 => Err(EntryError::Short),
-            1..=VERSION => Ok(codec::decode(rest)?),
+            ..VERSION => Err(EntryError::Older),
+            VERSION => Ok(codec::decode(rest)?),
             found => Err(EntryError::Newer { found }),
         }
     }

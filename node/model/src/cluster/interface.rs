@@ -1,11 +1,9 @@
 //! What controllers, the API and the tools ask the replicated state. Its parts have the answers.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
-use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
 use super::cib::connections::Connection;
@@ -15,8 +13,6 @@ use super::fencing::devices::{Configured, fence_devices};
 use super::fencing::loops::Streak;
 use super::fencing::records::{FencingRecord, Fencings};
 use super::fencing::requests::RequestResult;
-use super::levels::feature::Feature;
-use super::levels::versions::Versions;
 use super::life::Life;
 use super::migrations::arrivals::being_sent_as;
 use super::migrations::traces::assume_arrived;
@@ -29,6 +25,7 @@ use super::plans::history::{Endings, History};
 use super::plans::transition::Transition;
 use super::status::{self, base_name, fencing_request};
 use super::steps::expiry::next_expiry;
+use super::versions::Versions;
 use super::{Cluster, Leadership};
 use crate::orders::tenure::{Progress, Services};
 use crate::orders::{OrderKey, Report};
@@ -49,11 +46,6 @@ impl Cluster {
     /// Whether there has been a configuration; before that, there is nothing to plan.
     pub fn is_configured(&self) -> bool {
         self.cib.is_configured
-    }
-
-    /// Whether the group has done nothing yet at the level of its empty log.
-    pub(crate) fn is_new(&self) -> bool {
-        self.versions.is_first() && self.plans.planned == 0 && self.nodes.records.is_empty()
     }
 
     /// The log index of the last change of the state: a command, or a change of the voters.
@@ -184,22 +176,6 @@ impl Cluster {
         }
     }
 
-    /// The change that removes a node from the configuration after it left in order or was fenced;
-    /// `None` if it is not listed, or has to stay.
-    pub fn unlisting(&self, node: &str) -> Option<Command> {
-        if self.occupancy().has_to_stay(node) {
-            return None;
-        }
-        let mut cib = self.cib.xml.clone();
-        cib.remove(status::listed(&cib, node)?);
-        let root = cib.root();
-        places::remove_children(&mut cib, root, "status");
-        Some(Command::ReplaceConfig {
-            expected: Some(self.epoch()),
-            cib: cib.to_xml().into_bytes(),
-        })
-    }
-
     /// The node in a container that the present plan starts on this host, if there is one: the plan
     /// also connects to that node.
     pub fn guest_to_begin(&self, container: &str, host: &str) -> Option<String> {
@@ -233,12 +209,11 @@ impl Cluster {
 
     /// Judges the machine with this key that claims to be a node.
     pub fn recognition(&self, node: &str, key: [u8; 32]) -> Recognition {
-        let records_removals = self.cib.has(Feature::RevokesAccess);
         match self.nodes.restriction(node) {
             Some(Restriction::Key(only)) if only == key => Recognition::Known,
             Some(Restriction::Key(_) | Restriction::Closed) => Recognition::Removed,
             Some(Restriction::Process(_)) => Recognition::Leaving,
-            None if records_removals && self.knows_node(node) => Recognition::Known,
+            None if self.knows_node(node) => Recognition::Known,
             None => Recognition::Unknown,
         }
     }
@@ -246,9 +221,8 @@ impl Cluster {
     /// The command that admits a joining machine, if its name needs one. `replaces` says whether the machine takes the
     /// place of another one.
     pub fn admission(&self, node: &str, key: [u8; 32], replaces: bool) -> Option<Command> {
-        let command = Command::AdmitNode { node: node.to_owned(), key };
         let is_needed = replaces || self.nodes.removals.contains_key(node);
-        (is_needed && self.versions.permit(&command).is_ok()).then_some(command)
+        is_needed.then(|| Command::AdmitNode { node: node.to_owned(), key })
     }
 
     /// The resources that may already run, because their starts are under way.
@@ -280,9 +254,9 @@ impl Cluster {
         self.fencing.is_held(node)
     }
 
-    /// Each node's latest streak of fencings; `None` if the group's level does not count them.
-    pub fn fencing_streaks(&self) -> Option<impl Iterator<Item = (&str, &Streak)>> {
-        self.cib.has(Feature::EndsFencingLoops).then(|| self.fencing.fencing_streaks())
+    /// Each node's latest streak of fencings.
+    pub fn fencing_streaks(&self) -> impl Iterator<Item = (&str, &Streak)> {
+        self.fencing.fencing_streaks()
     }
 
     pub(crate) fn is_about_to_be_held(&self, node: &str) -> bool {
@@ -315,7 +289,7 @@ impl Cluster {
         self.plans.to_be_fenced()
     }
 
-    /// Whether a fence device with shared disks is configured, and all controllers support that.
+    /// Whether a fence device with shared disks is configured.
     pub fn has_shared_disks(&self) -> bool {
         self.cib.has_shared_disks()
     }
@@ -330,8 +304,8 @@ impl Cluster {
     }
 
     /// The life of a node; `None` if it has never joined.
-    pub fn life(&self, node: &str) -> Option<Cow<'_, Life>> {
-        self.occupancy().life(node)
+    pub fn life(&self, node: &str) -> Option<&Life> {
+        self.nodes.lives.get(node)
     }
 
     /// Whether a service may be running on a node.
@@ -397,7 +371,7 @@ impl Cluster {
     }
 
     pub(crate) fn is_other_order(&self, node: &str, report: &Report) -> bool {
-        self.plans.is_other_order(&self.cib, node, report)
+        self.plans.is_other_order(node, report)
     }
 
     pub(crate) fn is_going_round(&self) -> bool {

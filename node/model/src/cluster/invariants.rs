@@ -33,7 +33,7 @@ impl Cluster {
                 "nothing is planned before there is a configuration",
             ),
             (
-                self.cib.is_replayed() || self.nodes.records.keys().eq(self.nodes.lives.keys()),
+                self.nodes.records.keys().eq(self.nodes.lives.keys()),
                 "each node with a record has a life",
             ),
             (self.shows_lives(), "records and the CIB show the life of each node"),

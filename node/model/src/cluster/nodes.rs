@@ -25,7 +25,6 @@ use self::removal::Removal;
 use self::renames::Renames;
 use super::cib::Cib;
 use super::event::What;
-use super::levels::feature::Feature;
 use super::life::{Life, Phase};
 use super::plans::action::{interval_ms, is_on_connection};
 use super::plans::kind::{Effect, Kind};
@@ -55,10 +54,8 @@ pub struct NodeRecord {
 #[derive(Default)]
 pub(crate) struct Nodes {
     pub(super) records: BTreeMap<String, NodeRecord>,
-    /// From level 6 on: the life of each node that has a record.
+    /// The life of each node that has a record.
     pub(super) lives: BTreeMap<String, Life>,
-    /// Below level 6: for each node, the last plan before its executor's present process started.
-    pub(super) joined_after: BTreeMap<String, u64>,
     pub(super) latest_services: LatestServices,
     pub(super) log_age: LogAge,
     /// The names of nodes that were removed or replaced.
@@ -107,7 +104,6 @@ impl Nodes {
         Some(record).filter(|it| it.incarnation == process).ok_or(Refusal::Superseded)
     }
 
-    /// Nodes have no phases below level 6.
     pub(super) fn is_in_phase(&self, node: &str, phase: &Phase) -> bool {
         self.lives.get(node).is_some_and(|life| life.phase == *phase)
     }
@@ -132,7 +128,7 @@ impl Nodes {
         acknowledged: u64,
         news: &mut Vec<What>,
     ) {
-        // An earlier level may have left some.
+        // A state of an unlisted node may have the id that this node gets.
         status::forget_unlisted(&mut cib.xml);
         let (id, is_new) = if self.is_remote(node) {
             (node.to_owned(), false)
@@ -190,10 +186,8 @@ impl Nodes {
 
     /// Whether an order was given to an earlier tenure of a node, or to one that has ended.
     pub(super) fn is_earlier_life(&self, node: &str, order: OrderKey) -> bool {
-        match self.lives.get(node) {
-            Some(life) => order.transition <= life.joined_after || !life.phase.is_open(),
-            None => self.joined_after.get(node).is_some_and(|last| order.transition <= *last),
-        }
+        let life = self.lives.get(node);
+        life.is_some_and(|life| order.transition <= life.joined_after || !life.phase.is_open())
     }
 
     pub(super) fn can_answer(&self, cib: &Cib, node: &str) -> bool {
@@ -219,7 +213,7 @@ impl Nodes {
             })
         };
         status::option(cib, "enable-startup-probes").and_then(boolean) == Some(false)
-            || cib.has(Feature::KeepsLaunchedServices) && names_container()
+            || names_container()
             || self.remote_names().any(is_spared)
             || constraints
                 .any(|one| cib.attr(one, "resource-discovery").is_some_and(|how| how != "always"))

@@ -28,7 +28,6 @@ use self::kind::{Kind, Then};
 use self::transition::{Progress, Transition};
 use super::cib::Cib;
 use super::event::What;
-use super::levels::versions::Earlier;
 use super::status::failures::{self, Failure};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode};
 
@@ -46,8 +45,6 @@ pub(crate) struct Plans {
     pub(super) agreement: Agreement,
     pub(super) history: History,
     pub(super) endings: Endings,
-    /// The levels at which earlier plans were decided.
-    pub(super) earlier: Earlier,
     /// Writes the inputs of plans. Snapshots lack it.
     pub(super) inputs: Rewriter,
 }
@@ -161,25 +158,19 @@ impl Plans {
     }
 
     /// Ends the present plan, and saves the input of its successor. The history drops routine plans first.
-    pub(super) fn retire(
-        &mut self,
-        cib: &Cib,
-        successor: Record,
-        is_routine: fn(&Endings, u64) -> bool,
-    ) {
+    pub(super) fn retire(&mut self, cib: &Cib, successor: Record) {
         if let Some(transition) = &self.transition {
             self.endings.note(transition, cib.time);
         }
-        self.history.add_record(successor, |plan| is_routine(&self.endings, plan));
+        self.history.add_record(successor, |plan| self.endings.is_routine(plan));
         self.endings.keep_saved(&self.history);
         self.previous = self.transition.take();
     }
 
     /// Whether a node's report has the key of another order. A log that has lost plans uses their numbers again, if no
     /// connected executor knows them.
-    pub(super) fn is_other_order(&self, cib: &Cib, node: &str, report: &Report) -> bool {
-        cib.has_claims()
-            && !report.repeated
+    pub(super) fn is_other_order(&self, node: &str, report: &Report) -> bool {
+        !report.repeated
             && self.action_of(report.key).is_some_and(|it| !may_be_result_of(it, node, report))
     }
 

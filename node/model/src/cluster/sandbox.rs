@@ -11,7 +11,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
-use super::command::{Command, Lifetime, VERSION};
+use super::command::{Command, Lifetime, NodeNews};
 use super::event::What;
 use super::nodes::NodeRecord;
 use super::plans::action::is_on_connection;
@@ -20,6 +20,7 @@ use super::plans::transition::Transition;
 use super::refusal::Refusal;
 use super::steps::results::Ordered;
 use super::{Cluster, status};
+use crate::orders::tenure::{Services, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};
 
 /// Plans are numbered from here, so that they count as later than those in the CIB's histories.
@@ -32,13 +33,13 @@ pub fn carry_out(
     at: i64,
     policy: Arc<dyn Policy>,
 ) -> Result<Vec<What>, Refusal> {
-    let mut cluster = Cluster::new("sandbox", 1, policy).founded_at(VERSION);
+    let mut cluster = Cluster::new("sandbox", 1, policy);
     (cluster.cib.xml, cluster.cib.is_configured, cluster.cib.time) = (cib.clone(), true, at);
     if matches!(command, Command::Cleanup { .. }) {
         // It spares the histories of lost nodes.
         let states = status::states(cib).map(|(node, state)| (node, status::is_member(cib, state)));
         cluster.nodes.records = records(cib, states);
-        cluster.enter_level_6();
+        cluster.derive_lives();
     }
     let mut news = Vec::new();
     cluster.carry_out(command, &mut news)?;
@@ -69,13 +70,13 @@ impl Sandbox {
         voters: usize,
         policy: Arc<dyn Policy>,
     ) -> Self {
-        let mut cluster = Cluster::new("sandbox", voters, policy).founded_at(VERSION);
+        let mut cluster = Cluster::new("sandbox", voters, policy);
         cluster.nodes.records = records(&cib, nodes);
         (cluster.cib.xml, cluster.cib.is_configured) = (cib, true);
         cluster.plans.planned = FIRST_PLAN;
         cluster.plans.wanted = Some("the sandbox is new".to_owned());
         cluster.nodes.find_remote_nodes(&mut cluster.cib);
-        cluster.enter_level_6();
+        cluster.derive_lives();
         cluster.note_watchdogs();
         Self(cluster)
     }
@@ -83,8 +84,7 @@ impl Sandbox {
     /// A copy without the plan in force.
     pub fn fork(&self) -> Self {
         let Self(from) = self;
-        let mut cluster =
-            Cluster::new(&from.name, from.voters, from.cib.policy.clone()).founded_at(VERSION);
+        let mut cluster = Cluster::new(&from.name, from.voters, from.cib.policy.clone());
         cluster.cib.xml = from.cib.xml.clone();
         (cluster.cib.is_configured, cluster.cib.time) = (true, from.cib.time);
         cluster.nodes.records.clone_from(&from.nodes.records);
@@ -160,13 +160,9 @@ impl Sandbox {
 
     /// Starts a node.
     pub fn boot(&mut self, node: &str) {
-        let incarnation = self.incarnation(node) + 1;
-        self.apply(Command::NodeUp {
-            node: node.to_owned(),
-            journal: 0,
-            incarnation,
-            acknowledged: 0,
-        });
+        let tenant = Tenant { journal: 0, process: self.incarnation(node) + 1, tenure: None };
+        let news = NodeNews::Hello { tenant, acknowledged: 0, services: Services::new() };
+        self.apply(Command::Life { node: node.to_owned(), news });
     }
 
     /// Takes a node away without warning.

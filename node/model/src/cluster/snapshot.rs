@@ -3,9 +3,6 @@
 //! Graphs are not included: they are computed again from the saved inputs, and compared with the
 //! digest of the controller that made the snapshot.
 //!
-//! The layout is the latest one that all members can read ([`Versions::layout`]). Layouts since
-//! [`OLDEST`] can be read. Layout 6 is a snapshot of any other layout, [compressed](compress).
-//!
 //! The saved inputs share most of their text in memory, and take many times as much space in a snapshot. So a controller
 //! streams those bytes through the compression, in both directions.
 
@@ -32,7 +29,6 @@ use super::fencing::loops::FencingLoops;
 use super::fencing::records::Fencings;
 use super::fencing::requests::RequestResults;
 use super::ledger::Ledger;
-use super::levels::versions::{Earlier, Versions};
 use super::life::Life;
 use super::migrations::Migrations;
 use super::migrations::arrivals::Arrivals;
@@ -53,67 +49,69 @@ use super::plans::transition::{Progress, Transition};
 use super::rollout::Rollout;
 use super::rotation::Rotation;
 use super::tickets::Holders;
+use super::versions::Versions;
 use super::{Cluster, Leadership, uuid_of};
 
-/// The latest layout that this program knows.
-const NEWEST: u16 = 9;
+/// The first two bytes of a snapshot, which name the layout of [`Saved`].
+pub(super) const LAYOUT: u16 = 10;
 
-const COMPRESSED: u16 = 6;
+/// The first two bytes of a snapshot that is [compressed](compress).
+const COMPRESSED: u16 = 11;
 
-/// The oldest supported layout. Earlier ones were never released.
-const OLDEST: u16 = 4;
-
+/// The state as it is stored.
 #[derive(Encode, Decode)]
-struct Snapshot {
-    name: String,
-    voters: u32,
-    index: u64,
-    clock: i64,
-    cib: String,
-    configured: bool,
-    leadership: Option<Leadership>,
-    nodes: BTreeMap<String, NodeRecord>,
-    transition: Option<SavedTransition>,
-    previous: Option<SavedTransition>,
-    planned: u64,
-    wanted: Option<String>,
-    fencing_failures: BTreeMap<String, u32>,
-    agreement: Agreement,
-    history: History,
-    endings: Endings,
-    fencings: Fencings,
-    versions: Versions,
-    joined_after: BTreeMap<String, u64>,
+pub(super) struct Saved {
+    pub(super) name: String,
+    pub(super) voters: u32,
+    pub(super) index: u64,
+    pub(super) leadership: Option<Leadership>,
+    pub(super) versions: Versions,
+
+    pub(super) cib: String,
+    pub(super) is_configured: bool,
+    pub(super) time: i64,
+
+    /// The latest plan, and the one before it.
+    pub(super) open_plans: [Option<OpenPlan>; 2],
+    pub(super) planned: u64,
+    pub(super) wanted: Option<String>,
+    pub(super) agreement: Agreement,
+    pub(super) history: History,
+    pub(super) endings: Endings,
+
+    pub(super) records: BTreeMap<String, NodeRecord>,
+    pub(super) lives: BTreeMap<String, Life>,
+    pub(super) latest_services: LatestServices,
+    pub(super) log_age: LogAge,
+    pub(super) removals: BTreeMap<String, Removal>,
+    pub(super) renames: Renames,
+
+    pub(super) arrivals: Arrivals,
+    pub(super) strays: Arrivals,
+    pub(super) senders: Senders,
+    pub(super) inquiries: Inquiries,
+
+    pub(super) fencing_failures: BTreeMap<String, u32>,
+    pub(super) fencings: Fencings,
+    pub(super) fencing_loops: FencingLoops,
+    pub(super) request_results: RequestResults,
+
+    pub(super) ledger: Ledger,
+    pub(super) changelog: Changelog,
+    pub(super) messages: Messages,
+    pub(super) rollout: Rollout,
+    pub(super) rotation: Rotation,
+    pub(super) ticket_holders: Holders,
 }
 
-/// Layout 9. Layouts 8, 7, 5 and 4, which are still written for older members, each lack one more part at the end.
-type Newest = (Snapshot, Earlier, Additions, OfLevel6, OfLevel7);
-
-/// What level 5 adds. Below that level it has to keep its default value, because older layouts would lose it.
-#[derive(Debug, Default, PartialEq, Encode, Decode)]
-struct Additions {
-    fencing_loops: FencingLoops,
-    arrivals: Arrivals,
-    request_results: RequestResults,
-    removals: BTreeMap<String, Removal>,
-    changelog: Changelog,
-    rollout: Rollout,
-}
-
-type OfLevel6 =
-    (BTreeMap<String, Life>, Carrying, Rotation, Inquiries, Senders, LatestServices, Holders);
-
-type OfLevel7 = (Ledger, LogAge, Messages, Renames, Arrivals);
-
-/// The actions that the latest plan and the one before it have taken along.
-type Carrying = [Vec<Carried>; 2];
-
+/// A plan for which results may still arrive, without its graph.
 #[derive(Encode, Decode)]
-struct SavedTransition {
-    number: u64,
-    digest: Digest,
-    progress: Vec<Progress>,
-    aborted: Option<String>,
+pub(super) struct OpenPlan {
+    pub(super) number: u64,
+    pub(super) digest: Digest,
+    pub(super) progress: Vec<Progress>,
+    pub(super) aborted: Option<String>,
+    pub(super) carried: Vec<Carried>,
 }
 
 /// Why a snapshot cannot be restored.
@@ -121,7 +119,7 @@ struct SavedTransition {
 pub enum SnapshotError {
     /// A newer program made the snapshot.
     #[error(
-        "the snapshot has layout {0}, and this version only knows layouts up to {NEWEST}: upgrade this controller and start it again"
+        "the snapshot has layout {0}, and this version only knows layouts up to {COMPRESSED}: upgrade this controller and start it again"
     )]
     Newer(u16),
     /// The snapshot is malformed.
@@ -133,15 +131,12 @@ pub enum SnapshotError {
 }
 
 /// A copy of the state, which another thread can encode.
-pub struct Frozen {
-    layout: u16,
-    parts: Newest,
-}
+pub struct Frozen(Saved);
 
 impl Frozen {
     /// The snapshot.
     pub fn encode(&self) -> Vec<u8> {
-        let Snapshot { cib, history, .. } = &self.parts.0;
+        let Saved { cib, history, .. } = &self.0;
         let inputs: usize = history.records().map(|plan| plan.input.len()).sum();
         let mut bytes = Vec::with_capacity(inputs + 2 * cib.len());
         self.write(&mut bytes).unwrap_or_else(in_memory);
@@ -161,26 +156,9 @@ impl Frozen {
     }
 
     fn write(&self, to: impl Write) -> io::Result<()> {
-        let Self { layout, parts: (snapshot, earlier, additions, of_level_6, of_level_7) } = self;
         let mut to = BufWriter::new(to);
-        to.write_all(&layout.to_le_bytes())?;
-        codec::write(snapshot, &mut to)?;
-        if *layout >= 5 {
-            codec::write(earlier, &mut to)?;
-        }
-        if *layout >= 7 {
-            codec::write(additions, &mut to)?;
-        } else {
-            debug_assert_eq!(*additions, Additions::default(), "lost in layout {layout}");
-        }
-        if *layout >= 8 {
-            codec::write(of_level_6, &mut to)?;
-        }
-        if *layout >= 9 {
-            codec::write(of_level_7, &mut to)?;
-        } else {
-            debug_assert_eq!(*of_level_7, OfLevel7::default(), "lost in layout {layout}");
-        }
+        to.write_all(&LAYOUT.to_le_bytes())?;
+        codec::write(&self.0, &mut to)?;
         to.flush()
     }
 }
@@ -214,38 +192,21 @@ fn compressed(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Vec<u8> {
     write(&mut encoder).and_then(|()| encoder.finish()).unwrap_or_else(in_memory)
 }
 
-/// Decodes a snapshot of any layout. The parts that an older layout lacks are empty.
-fn decode(bytes: &[u8]) -> Result<Newest, SnapshotError> {
+fn decode(bytes: &[u8]) -> Result<Saved, SnapshotError> {
     let mut plain: Box<dyn Read> = match bytes.strip_prefix(&COMPRESSED.to_le_bytes()) {
         Some(compressed) => Box::new(BufReader::new(ZlibDecoder::new(compressed))),
         None => Box::new(bytes),
     };
     let mut layout = [0; 2];
     plain.read_exact(&mut layout).map_err(malformed)?;
-    let layout = u16::from_le_bytes(layout);
-    if layout < OLDEST || layout == COMPRESSED {
-        return Err(malformed(format!("no release has written layout {layout}")));
+    match u16::from_le_bytes(layout) {
+        LAYOUT => codec::read(plain).map_err(malformed),
+        layout @ ..=COMPRESSED => Err(malformed(format!("layout {layout} is unexpected"))),
+        layout => Err(SnapshotError::Newer(layout)),
     }
-    if layout > NEWEST {
-        return Err(SnapshotError::Newer(layout));
-    }
-    let mut lacking = Vec::new();
-    if layout < 5 {
-        lacking.extend(codec::encode(&Earlier::default()));
-    }
-    if layout < 7 {
-        lacking.extend(codec::encode(&Additions::default()));
-    }
-    if layout < 8 {
-        lacking.extend(codec::encode(&OfLevel6::default()));
-    }
-    if layout < 9 {
-        lacking.extend(codec::encode(&OfLevel7::default()));
-    }
-    codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
 }
 
-fn malformed(why: impl ToString) -> SnapshotError {
+pub(super) fn malformed(why: impl ToString) -> SnapshotError {
     SnapshotError::Malformed(why.to_string())
 }
 
@@ -281,22 +242,12 @@ impl Cluster {
             ticket_holders,
             diverged_from_snapshot: _,
         } = self;
-        let Cib { xml, is_configured, time, level: _, uuid: _, policy: _ } = cib;
-        let Plans {
-            transition,
-            previous,
-            planned,
-            wanted,
-            agreement,
-            history,
-            endings,
-            earlier,
-            inputs: _,
-        } = plans;
+        let Cib { xml, is_configured, time, uuid: _, policy: _ } = cib;
+        let Plans { transition, previous, planned, wanted, agreement, history, endings, inputs: _ } =
+            plans;
         let Nodes {
             records,
             lives,
-            joined_after,
             latest_services,
             log_age,
             removals,
@@ -307,56 +258,49 @@ impl Cluster {
         let Migrations { arrivals, strays, senders, inquiries } = migrations;
         let Fencing { failures, history: fencings, loops, request_results } = fencing;
         let Claims { ledger, backlog: _ } = claims;
-        let saved = |transition: &Transition| SavedTransition {
-            number: transition.number,
-            digest: transition.digest,
-            progress: transition.all_progress().to_vec(),
-            aborted: transition.aborted.clone(),
+        let open = |plan: &Transition| OpenPlan {
+            number: plan.number,
+            digest: plan.digest,
+            progress: plan.all_progress().to_vec(),
+            aborted: plan.aborted.clone(),
+            carried: plan.carried().to_vec(),
         };
-        let snapshot = Snapshot {
+        Frozen(Saved {
             name: name.clone(),
             voters: u32::try_from(*voters).unwrap_or(u32::MAX),
             index: *index,
-            clock: *time,
-            cib: xml.to_xml(),
-            configured: *is_configured,
             leadership: *leadership,
-            nodes: records.clone(),
-            transition: transition.as_ref().map(saved),
-            previous: previous.as_ref().map(saved),
+            versions: versions.clone(),
+            cib: xml.to_xml(),
+            is_configured: *is_configured,
+            time: *time,
+            open_plans: [transition, previous].map(|plan| plan.as_ref().map(open)),
             planned: *planned,
             wanted: wanted.clone(),
-            fencing_failures: failures.clone(),
             agreement: agreement.clone(),
             history: history.clone(),
             endings: endings.clone(),
-            fencings: fencings.clone(),
-            versions: versions.clone(),
-            joined_after: joined_after.clone(),
-        };
-        let additions = Additions {
-            fencing_loops: loops.clone(),
-            arrivals: arrivals.clone(),
-            request_results: request_results.clone(),
+            records: records.clone(),
+            lives: lives.clone(),
+            latest_services: latest_services.clone(),
+            log_age: log_age.clone(),
             removals: removals.clone(),
+            renames: renames.clone(),
+            arrivals: arrivals.clone(),
+            strays: strays.clone(),
+            senders: senders.clone(),
+            inquiries: inquiries.clone(),
+            fencing_failures: failures.clone(),
+            fencings: fencings.clone(),
+            fencing_loops: loops.clone(),
+            request_results: request_results.clone(),
+            ledger: ledger.clone(),
             changelog: changelog.clone(),
+            messages: messages.clone(),
             rollout: rollout.clone(),
-        };
-        let carried = [transition, previous]
-            .map(|plan| plan.as_ref().map(Transition::carried).unwrap_or_default().to_vec());
-        let of_level_6 = (
-            lives.clone(),
-            carried,
-            rotation.clone(),
-            inquiries.clone(),
-            senders.clone(),
-            latest_services.clone(),
-            ticket_holders.clone(),
-        );
-        let of_level_7 =
-            (ledger.clone(), log_age.clone(), messages.clone(), renames.clone(), strays.clone());
-        let parts = (snapshot, earlier.clone(), additions, of_level_6, of_level_7);
-        Frozen { layout: versions.layout(), parts }
+            rotation: rotation.clone(),
+            ticket_holders: ticket_holders.clone(),
+        })
     }
 
     /// Restores a snapshot of this cluster.
@@ -365,107 +309,104 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let (
-            snapshot,
-            earlier,
-            additions,
-            of_level_6,
-            (ledger, log_age, messages, renames, strays),
-        ) = decode(bytes)?;
-        let (
-            lives,
-            [carried, carried_before],
-            rotation,
-            inquiries,
-            senders,
-            latest_services,
-            ticket_holders,
-        ) = of_level_6;
-        if snapshot.name != name {
-            return Err(SnapshotError::OfAnother(snapshot.name));
+        let mut saved = decode(bytes)?;
+        let open_plans = std::mem::take(&mut saved.open_plans);
+        let mut cluster = Self::without_open_plans(name, saved, policy)?;
+        cluster.reopen(open_plans)?;
+        Ok(cluster)
+    }
+
+    pub(super) fn without_open_plans(
+        name: &str,
+        saved: Saved,
+        policy: Arc<dyn Policy>,
+    ) -> Result<Self, SnapshotError> {
+        if saved.name != name {
+            return Err(SnapshotError::OfAnother(saved.name));
         }
-        let Additions { fencing_loops, arrivals, request_results, removals, changelog, rollout } =
-            additions;
         let mut cluster = Self {
-            name: snapshot.name,
-            voters: snapshot.voters as usize,
-            index: snapshot.index,
-            leadership: snapshot.leadership,
+            name: saved.name,
+            voters: saved.voters as usize,
+            index: saved.index,
+            leadership: saved.leadership,
+            versions: saved.versions,
             cib: Cib {
-                xml: parse(&snapshot.cib)?,
-                is_configured: snapshot.configured,
-                time: snapshot.clock,
-                ..Cib::new(uuid_of(name), snapshot.versions.level(), policy)
+                xml: parse(&saved.cib)?,
+                is_configured: saved.is_configured,
+                time: saved.time,
+                ..Cib::new(uuid_of(name), policy)
             },
-            versions: snapshot.versions,
             plans: Plans {
-                planned: snapshot.planned,
-                wanted: snapshot.wanted,
-                agreement: snapshot.agreement,
-                history: snapshot.history,
-                endings: snapshot.endings,
-                earlier,
+                planned: saved.planned,
+                wanted: saved.wanted,
+                agreement: saved.agreement,
+                history: saved.history,
+                endings: saved.endings,
                 ..Plans::default()
             },
             nodes: Nodes {
-                records: snapshot.nodes,
-                lives,
-                joined_after: snapshot.joined_after,
-                latest_services,
-                log_age,
-                removals,
-                renames,
+                records: saved.records,
+                lives: saved.lives,
+                latest_services: saved.latest_services,
+                log_age: saved.log_age,
+                removals: saved.removals,
+                renames: saved.renames,
                 ..Nodes::default()
             },
-            migrations: Migrations { arrivals, strays, senders, inquiries },
-            fencing: Fencing {
-                failures: snapshot.fencing_failures,
-                history: snapshot.fencings,
-                loops: fencing_loops,
-                request_results,
+            migrations: Migrations {
+                arrivals: saved.arrivals,
+                strays: saved.strays,
+                senders: saved.senders,
+                inquiries: saved.inquiries,
             },
-            claims: Claims { ledger, ..Claims::default() },
-            changelog,
-            messages,
-            rollout,
-            rotation,
-            ticket_holders,
+            fencing: Fencing {
+                failures: saved.fencing_failures,
+                history: saved.fencings,
+                loops: saved.fencing_loops,
+                request_results: saved.request_results,
+            },
+            claims: Claims { ledger: saved.ledger, ..Claims::default() },
+            changelog: saved.changelog,
+            messages: saved.messages,
+            rollout: saved.rollout,
+            rotation: saved.rotation,
+            ticket_holders: saved.ticket_holders,
             diverged_from_snapshot: false,
         };
         cluster.nodes.remote = cluster.cib.remote_nodes_in_force();
         cluster.nodes.machines = cluster.nodes.find_machines(&cluster.cib);
-        cluster.plans.previous = cluster.recompute(snapshot.previous, carried_before)?;
-        cluster.plans.transition = cluster.recompute(snapshot.transition, carried)?;
         Ok(cluster)
     }
 
-    /// Computes a saved transition's graph again.
-    fn recompute(
+    /// Computes the graphs of the open plans again.
+    pub(super) fn reopen(
         &mut self,
-        saved: Option<SavedTransition>,
-        carried: Vec<Carried>,
-    ) -> Result<Option<Transition>, SnapshotError> {
-        let Some(saved) = saved else { return Ok(None) };
+        [latest, previous]: [Option<OpenPlan>; 2],
+    ) -> Result<(), SnapshotError> {
+        self.plans.previous = previous.map(|plan| self.recompute(plan)).transpose()?;
+        self.plans.transition = latest.map(|plan| self.recompute(plan)).transpose()?;
+        Ok(())
+    }
+
+    fn recompute(&mut self, saved: OpenPlan) -> Result<Transition, SnapshotError> {
         let Some(plan) = self.plans.history.record(saved.number).map(Record::joined) else {
             return Err(malformed(format!("the input of plan {} is missing", saved.number)));
         };
         let cib = parse(&plan.cib)?;
         let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
-        let level = self.plans.earlier.level_of(saved.number, self.cib.level);
-        let planned = self.cib.policy.plan(&cib, saved.number, now, level).map_err(malformed)?;
-        if !Carried::are_complete(&carried) {
+        let planned = self.cib.policy.plan(&cib, saved.number, now).map_err(malformed)?;
+        if !Carried::are_complete(&saved.carried) {
             return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
         }
-        let input = Input { cib: &cib, now, level, policy: &*self.cib.policy };
+        let input = Input { cib: &cib, now, policy: &*self.cib.policy };
         let mut transition =
-            Transition::of_plan(saved.number, plan.index, now, planned, Some(input), carried)
-                .at_level(level);
+            Transition::of_plan(saved.number, plan.index, now, planned, Some(input), saved.carried);
         let same =
             transition.digest == saved.digest && transition.restore_progress(&saved.progress);
         self.diverged_from_snapshot |= !same;
         if let Some(reason) = saved.aborted {
             transition.abort(reason);
         }
-        Ok(Some(transition))
+        Ok(transition)
     }
 }

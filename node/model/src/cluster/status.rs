@@ -36,7 +36,7 @@ pub use history::{failed_at, forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
 pub use node::{Offline, has_connection, is_unseen, unlist};
 pub(super) use node::{
-    connection_begins, connection_ends, doubt_departure, end_membership, expect_again, forget_node,
+    connection_begins, connection_ends, doubt_departure, end_membership, expect_again,
     forget_node_but, forget_unlisted, is_member, is_remote_state, mark_deletion, mark_departure,
     member_is_remote, remote_is_fenced, show_as_remote, states, with_deleted_connection,
 };

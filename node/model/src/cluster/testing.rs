@@ -110,8 +110,6 @@ pub fn graph(steps: &[Step]) -> Graph {
 pub struct Scripted {
     /// Transition `n` has the graph at `n - 1`; later plans are empty.
     pub graphs: Vec<Graph>,
-    /// Graphs that it returns instead from this level of the group on.
-    pub since: Option<(u16, Vec<Graph>)>,
     /// Whether its digests differ from those of others.
     pub diverges: bool,
     /// An error that it returns instead of plans.
@@ -126,20 +124,12 @@ impl Scripted {
 }
 
 impl Policy for Scripted {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
         self.seen.lock().unwrap().push_back(cib.to_xml());
         if let Some(error) = &self.refuses {
             return Err(error.clone());
         }
-        let decided = self.since.as_ref().filter(|(since, _)| level >= *since);
-        let graphs = decided.map_or(&self.graphs, |(_, graphs)| graphs);
-        let graph = graphs.get(transition as usize - 1);
+        let graph = self.graphs.get(transition as usize - 1);
         let graph = graph.cloned().unwrap_or_default();
         let mut digest: Digest = digest_of(format!("{graph:?} {now:?}").as_bytes());
         digest[0] ^= u8::from(self.diverges);
@@ -186,27 +176,19 @@ impl Policy for Scripted {
 
 /// The command that makes the next plan.
 pub fn next_plan(cluster: &Cluster) -> Command {
-    Command::Plan { transition: cluster.planned() + 1, utc_offset: 0, feature_set: String::new() }
+    Command::Plan { transition: cluster.planned() + 1, utc_offset: 0 }
 }
 
 /// A node's executor joins, and has no confirmed reports yet.
 pub fn node_up(node: &str, journal: u64, incarnation: u64) -> Command {
-    Command::NodeUp { node: node.to_owned(), journal, incarnation, acknowledged: 0 }
+    let tenant = Tenant { journal, process: incarnation, tenure: Some(tenure_of(incarnation)) };
+    let news = NodeNews::Hello { tenant, acknowledged: 0, services: Services::new() };
+    Command::Life { node: node.to_owned(), news }
 }
 
-/// The command as an executor of this version causes it. Each of its processes follows a boot.
-pub fn with_tenure(command: Command, cluster: &Cluster) -> Command {
-    match command {
-        Command::NodeUp { node, journal, incarnation, acknowledged }
-            if !cluster.cib.is_replayed() =>
-        {
-            let tenure = Some(Tenure { machine: 0, boot: incarnation, number: incarnation });
-            let tenant = Tenant { journal, process: incarnation, tenure };
-            let services = Services::new();
-            Command::Life { node, news: NodeNews::Hello { tenant, acknowledged, services } }
-        }
-        command => command,
-    }
+/// The tenure of an executor whose every process follows a boot.
+pub fn tenure_of(incarnation: u64) -> Tenure {
+    Tenure { machine: 0, boot: incarnation, number: incarnation }
 }
 
 /// Replicas that apply the same log.
@@ -230,13 +212,7 @@ impl Rig {
 
     /// Replicas with a configuration, two nodes, and a leader.
     pub fn ready(policy: &Arc<Scripted>) -> Self {
-        Self::ready_at(VERSION, policy)
-    }
-
-    /// The same at another level.
-    pub fn ready_at(level: u16, policy: &Arc<Scripted>) -> Self {
         let mut rig = Self::new(policy);
-        rig.replicas = rig.replicas.into_iter().map(|replica| replica.founded_at(level)).collect();
         rig.apply(Command::Lead { controller: 1, term: 2 }).unwrap();
         rig.apply(Command::ReplaceConfig { expected: None, cib: CIB.into() }).unwrap();
         rig.up("n1", 10);
@@ -247,7 +223,7 @@ impl Rig {
     pub fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
         let at = 1000 + self.index as i64;
-        let entry = Entry { at, request: None, command: with_tenure(command, self.cluster()) };
+        let entry = Entry { at, request: None, command };
         let entry = Entry::decode(&entry.encode()).unwrap();
         let mut outcomes = Vec::new();
         for replica in &mut self.replicas {

@@ -14,4 +14,3 @@ mod results;
 mod self_fencing;
 mod stories;
 mod unanswered;
-mod upgrade;

@@ -1,14 +1,14 @@
 //! Announces the version of commands that this controller understands, and decides from the announcements of learners
 //! which of them may vote.
 //!
-//! The group's [level](crate::cluster::levels::versions) only counts voters. A learner with an older program may therefore be
+//! The group's [level](crate::cluster::versions) only counts voters. A learner with an older program may therefore be
 //! below it. As a voter it would stop at the next newer command, and a cluster of two would lose its quorum.
 
 use lockstep_base::moment::Moment;
 
 use super::{Controller, ControllerError, Effect, Settings, is_report_due};
 use crate::cluster::command::{Command, ControllerId, Entry, RequestId};
-use crate::cluster::levels::versions;
+use crate::cluster::versions;
 
 impl Controller {
     /// Whether this leader may make a learner a voter: it has announced at least what the leader announces. The present

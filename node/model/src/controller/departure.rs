@@ -155,7 +155,7 @@ impl Controller {
         self.halt().is_none()
             && self.departure().is_none_or(|next| {
                 matches!(next, Departure::Waits(Awaited::Cluster | Awaited::OwnStops))
-                    && self.own.executor.is_some_and(|own| own.tenure.is_some())
+                    && self.own.executor.is_some()
             })
     }
 
@@ -251,8 +251,8 @@ impl Controller {
         match self.cluster.life(node) {
             Some(life) => {
                 life.phase.is_open()
-                    || self.has_outlived_fencing(&life)
-                    || self.may_be_outdated(&life) && !self.cluster.is_held(node)
+                    || self.has_outlived_fencing(life)
+                    || self.may_be_outdated(life) && !self.cluster.is_held(node)
             }
             None => {
                 let has_forgotten = self.own_node.is_some() && self.observations.has_lost_log();

@@ -87,9 +87,9 @@ pub struct DiskGuard {
     shortest_ms: u64,
     /// The disks of a fence device that names none.
     default_paths: Vec<String>,
-    /// The disks according to the configuration, and the epoch and level at which they were looked up.
+    /// The disks according to the configuration, and the epoch at which they were looked up.
     configured: Option<DiskSet>,
-    configured_at: Option<(Epoch, u16)>,
+    configured_at: Option<Epoch>,
     /// The disks that are polled: the promised ones, or else the configured ones.
     watched: Option<DiskSet>,
     polls: Polls,
@@ -308,7 +308,7 @@ impl DiskGuard {
     }
 
     fn read_configuration(&mut self, cluster: &Cluster) {
-        let version = (cluster.epoch(), cluster.versions().level());
+        let version = cluster.epoch();
         if self.configured_at.replace(version) == Some(version) {
             return;
         }

@@ -27,7 +27,7 @@ pub(super) struct Restarts(BTreeMap<String, Series>);
 /// Processes of one tenure, each of which has soon been followed by the next.
 #[derive(Debug)]
 struct Series {
-    tenure: Option<Tenure>,
+    tenure: Tenure,
     process: u64,
     /// When that process has connected.
     latest_ms: u64,
@@ -47,7 +47,7 @@ impl Restarts {
     /// Takes in the connected executor of a node.
     pub(super) fn note(&mut self, peer: &Peer, now: Moment) {
         let (node, process) = (&peer.executor.node, peer.executor.incarnation);
-        let (tenure, latest_ms) = (peer.tenure, now.monotonic_ms);
+        let (tenure, latest_ms) = (peer.executor.tenure, now.monotonic_ms);
         let (restarts, first_restart_ms) = match self.0.get(node) {
             Some(earlier) if earlier.process == process => return,
             Some(earlier) if earlier.tenure != tenure => (0, latest_ms),

@@ -10,7 +10,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::testing::Sim;
 use crate::cluster::attributes;
-use crate::cluster::command::{Command, Lifetime, VERSION};
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::edit::nvpairs;
@@ -56,7 +56,7 @@ fn every_resource_of_the_demo_runs_once_and_nothing_is_left_to_do() {
     let transition = sim.leading().cluster().transition().unwrap();
     assert!(transition.is_over() && transition.aborted.is_none());
     // Planning again finds nothing to do.
-    sim.propose(Command::Plan { transition: 2, utc_offset: 0, feature_set: String::new() });
+    sim.propose(Command::Plan { transition: 2, utc_offset: 0 });
     assert!(sim.leading().cluster().transition().unwrap().graph.synapses.is_empty());
     sim.assert_equal_states();
 }
@@ -256,7 +256,6 @@ fn services_that_a_leaving_node_leaves_running_are_neither_started_elsewhere_nor
             let case = format!("fencing {fencing}, maintenance {of_node:?} and {of_cluster}");
             let mut sim = converged();
             sim.upgrade();
-            sim.name_tenure("n1");
             let before = on(&sim, "n1");
             assert!(before.len() > 2);
             let fencing = ("fencing-enabled", fencing);
@@ -403,7 +402,7 @@ fn who_asks_is_told_what_is_under_way() {
     assert!(pending(cluster.cib()).is_empty());
     let cib = cluster.cib_with_pending();
     assert!(pending(&cib).contains(&"start".to_owned()));
-    let planned = Engine.plan(&cib, 9, Timestamp::utc(2_000), VERSION);
+    let planned = Engine.plan(&cib, 9, Timestamp::utc(2_000));
     planned.expect("it is a CIB like others");
     // Nothing is when all is done.
     sim.play();

@@ -107,7 +107,7 @@ pub(super) struct Leading {
     pub(super) has_read_log: bool,
     /// When the level of a new group was last proposed.
     pub(super) founded_ms: Option<u64>,
-    /// Whether it has read the log, and the group has a level at which it runs.
+    /// Whether it has read the log, and the group has a level.
     pub(super) in_charge: bool,
     proposed_lead: bool,
     /// The next plan, if it has been proposed but not applied.
@@ -399,8 +399,7 @@ impl Controller {
         out: &mut Vec<Effect>,
     ) {
         match message {
-            FromExecutor::Leaving => self.executor_leaves(now, connection, None),
-            FromExecutor::SignedOff(said) => self.executor_leaves(now, connection, Some(said)),
+            FromExecutor::SignedOff(said) => self.executor_leaves(now, connection, said),
             _ if self.heard_of_fencing(now, &message, out)
                 || self.heard_without_quorum(now, &message) => {}
             _ => self.heard_as_leader(now, connection, message, out),
@@ -490,7 +489,7 @@ impl Controller {
                     out.push(propose(now, Command::GiveUp { key, reason }));
                 }
             },
-            FromExecutor::Leaving | FromExecutor::SignedOff(_) => {}
+            FromExecutor::Unused | FromExecutor::SignedOff(_) => {}
         }
     }
 
@@ -735,17 +734,17 @@ fn is_of(record: &NodeRecord, executor: &Joined) -> bool {
     record.online && record.incarnation == executor.incarnation
 }
 
-/// The command that lets an executor join, if the log lacks it. An executor with a tenure names its services first.
+/// The command that lets an executor join, if the log lacks it. The executor names its services first.
 fn arrival(cluster: &Cluster, peer: &Peer, following: &Following) -> Option<Command> {
     let (Joined { node, acknowledged, .. }, tenant) = (&peer.executor, peer.tenant());
-    let services = following.services.as_ref();
+    let services = following.services.as_ref()?;
     let is_known = knows(cluster, &peer.executor)
         && cluster.life(node).is_some_and(|life| life.tenant == tenant);
-    if is_known || cluster.is_removed(node) || peer.tenure.is_some() && services.is_none() {
+    if is_known || cluster.is_removed(node) {
         return None;
     }
     let forgotten = following.has_forgotten.then(|| cluster.occupancy().known_services(node));
-    let services = forgotten.into_iter().chain(services.cloned()).flatten().collect();
+    let services = forgotten.into_iter().flatten().chain(services.clone()).collect();
     let news = NodeNews::Hello { tenant, acknowledged: *acknowledged, services };
     Some(Command::Life { node: node.clone(), news })
 }

@@ -115,7 +115,7 @@ impl Controller {
         let Namesake { peer, since_ms, standing } = &self.namesakes[at];
         let (node, term) = (&peer.executor.node, self.term);
         let Some(present) = self.peers.get(node) else { return *standing };
-        let may_dismiss = peer.tenure.is_some() && self.claim(present) == Claim::HasJoined;
+        let may_dismiss = self.claim(present) == Claim::HasJoined;
         let leading = self.leading.as_mut().filter(|leading| may_dismiss && leading.in_charge);
         match (*standing, leading) {
             // The connection of a process that has ended does not last this long.

@@ -118,23 +118,18 @@ impl Controller {
         if self.own.joined != Some(process) || self.own.outlived == Some(process) {
             return;
         }
-        // An ended tenure never returns. But a request can be withdrawn, and earlier levels let a fenced process back in.
-        let is_final = self.own.is_caught_up || !self.cluster.cib.is_replayed();
+        // An ended tenure never returns. But a request can be withdrawn.
         let leaves = match life.phase {
             Phase::Up if self.leaving.is_none() && self.own.is_caught_up => {
                 let request = attributes::shutdown_asked(self.cluster.cib(), node);
                 request != *self.own.first_request.get_or_insert(request) && request.is_some()
             }
             Phase::Up | Phase::Lost => false,
-            Phase::Down | Phase::Parked(_) => is_final && !self.is_connected(node),
+            Phase::Down | Phase::Parked(_) => !self.is_connected(node),
             Phase::Fenced => {
                 let awaits_stops =
                     stops_before_ending(&self.cluster, node) && !self.has_lost_executor(node, now);
-                if is_final
-                    && self.own.sign_off.is_none()
-                    && self.own_node.is_some()
-                    && !awaits_stops
-                {
+                if self.own.sign_off.is_none() && self.own_node.is_some() && !awaits_stops {
                     self.own.halt.get_or_insert(Halt::Fenced(reaction(&self.cluster)));
                 }
                 false
@@ -213,7 +208,7 @@ impl Controller {
         let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
         let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };
         if tenant.relation_to(&life.tenant) == Relation::Unknown
-            && tenant.tenure.is_some_and(|own| own.machine == machine)
+            && peer.executor.tenure.machine == machine
             && is_report_due(&mut self.own.located_ms, now)
         {
             let news = NodeNews::Located { process: life.tenant.process, machine };

@@ -46,7 +46,7 @@ use crate::orders::{ConnectionId, FromExecutor, Order, OrderRefusal, Stock, ToEx
 const AGAIN_MS: u64 = 500;
 /// Pause between two looks for a service that is being migrated here, in milliseconds.
 const ARRIVAL_MS: u64 = 2_000;
-/// Number of plans after which a leaving node gives up. An executor of an older version completes none of them.
+/// Number of plans after which a leaving node gives up.
 const PLANS: u32 = 10;
 /// Time that a leaving node waits for an election, in milliseconds. Its watchdog may already be running out.
 const ELECTION_MS: u64 = 3_000;
@@ -256,8 +256,6 @@ impl Controller {
     fn plan_without_quorum(&mut self, now: Moment, has_executor: bool, out: &mut Vec<Effect>) {
         let goal = self.goal();
         let has_joined = self.own_node.as_ref().is_some_and(|node| self.has_joined(node));
-        let own = self.own_node.as_ref().and_then(|node| self.peers.get(node));
-        let knows_migrations = own.is_some_and(|own| own.tenure.is_some());
         let (Some(node), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return;
         };
@@ -277,7 +275,6 @@ impl Controller {
             inventory,
             roles: lost.inquiry.roles(),
             is_log_outdated,
-            knows_migrations,
         };
         let fate = match situation.plan(&*self.policy, goal, attempt, now) {
             Ok(steps) => WithoutQuorum::Acts(lost.work.insert(steps).all.len()),

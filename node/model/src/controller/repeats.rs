@@ -404,7 +404,6 @@ fn is_urgent(command: &Command) -> bool {
 fn changes_nodes(command: &Command, cluster: &Cluster) -> bool {
     match command {
         Command::Life { node, .. }
-        | Command::NodeUp { node, .. }
         | Command::NodeLost { node, .. }
         | Command::SwitchedOff { node, .. }
         | Command::ConfirmFenced { node } => !cluster.nodes.is_guest(node),

@@ -19,43 +19,22 @@ pub(super) struct PendingSignOff {
 }
 
 impl Controller {
-    /// Handles the last message of an executor that leaves. An older version sends no sign-off with it.
-    pub(super) fn executor_leaves(
-        &mut self,
-        now: Moment,
-        connection: ConnectionId,
-        said: Option<SignOff>,
-    ) {
-        let Some(node) = self.nodes_by_connection.get(&connection).cloned() else { return };
-        match said {
-            Some(sign_off) => self.hear_sign_off(now, node, sign_off),
-            None => {
-                let running = self.cluster.occupancy().unmanaged_services(&node);
-                let sign_off =
-                    SignOff { running, ..SignOff::without_services(self.peers[&node].tenant()) };
-                // The log would not learn what has stopped without a quorum.
-                if self.quorum_lost.is_some() {
-                    self.note_own_sign_off(now, &node, &sign_off);
-                } else {
-                    self.hear_sign_off(now, node, sign_off);
-                }
-            }
+    /// Handles the last message of an executor that leaves.
+    pub(super) fn executor_leaves(&mut self, now: Moment, connection: ConnectionId, said: SignOff) {
+        if let Some(node) = self.nodes_by_connection.get(&connection).cloned() {
+            self.hear_sign_off(now, node, said);
         }
     }
 
     pub(super) fn hear_sign_off(&mut self, now: Moment, node: String, sign_off: SignOff) {
-        self.note_own_sign_off(now, &node, &sign_off);
+        if self.own.node.as_ref() == Some(&node) && self.leaves_with(sign_off.tenant.process) {
+            self.own.sign_off = Some(sign_off.clone());
+            self.begin_departure(&node, now);
+        }
         // The leader goes first.
         let proposed_ms = self.leading.is_none().then_some(now.monotonic_ms);
         let earlier = self.missing_sign_off(&node).cloned();
         self.sign_offs.insert(node, PendingSignOff { sign_off, earlier, proposed_ms });
-    }
-
-    fn note_own_sign_off(&mut self, now: Moment, node: &str, sign_off: &SignOff) {
-        if self.own.node.as_deref() == Some(node) && self.leaves_with(sign_off.tenant.process) {
-            self.own.sign_off = Some(sign_off.clone());
-            self.begin_departure(node, now);
-        }
     }
 
     /// The sign-off of the tenure that is open in the log.

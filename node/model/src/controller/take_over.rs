@@ -21,7 +21,6 @@ use super::forecast::{SPARED, spares_for_maintenance};
 use super::{Controller, Effect, assignment, fencing, propose, tell};
 use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::fencing::records::CONFIRMED;
-use crate::cluster::levels::versions::OLDEST_RUNNING;
 use crate::cluster::plans::action::{self, is_on, parameter};
 use crate::cluster::{digest_of, status};
 use crate::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
@@ -309,9 +308,8 @@ impl Controller {
             })
     }
 
-    /// A group below a running level may have programs that cannot read a take-over.
     fn may_take_over_by_itself(&self) -> bool {
-        self.cluster.planned() > 0 && self.cluster.versions().level() >= OLDEST_RUNNING
+        self.cluster.planned() > 0
     }
 
     /// Whether operators have stopped half of the voters, and have not confirmed all of them to be down. A take-over would
@@ -482,9 +480,8 @@ impl Controller {
                 status::node_is_gone(&mut cib, &id, node, false);
             }
         }
-        let level = self.cluster.versions().level();
         let number = self.cluster.planned();
-        let planned = self.policy.plan(&cib, number, time, level)?;
+        let planned = self.policy.plan(&cib, number, time)?;
         let actions = planned.graph.synapses.into_iter();
         let actions = actions.map(|synapse| synapse.action);
         Ok(actions.filter(|action| nodes.iter().any(|node| is_about(action, node))).collect())

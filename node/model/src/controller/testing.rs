@@ -82,8 +82,10 @@ pub struct Sim {
     pub codes: BTreeMap<&'static str, i32>,
     /// The time that a task takes in [`Sim::run`], if longer than one round.
     pub durations_ms: BTreeMap<&'static str, u64>,
-    /// A stub executor's answer when it is asked what runs. With `None` it refuses, like an older version.
+    /// A stub executor's answer when it is asked what runs. With `None` it refuses, as if it followed a leader.
     pub inventory: Option<Inventory>,
+    /// Whether the group tells a follower at once that it needs no take-over. Otherwise the test answers.
+    pub has_no_halves: bool,
     /// Services that are really running, by node.
     pub services: BTreeSet<(String, String)>,
     /// The agent that started each service: other agents do not find it.

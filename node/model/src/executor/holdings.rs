@@ -14,7 +14,7 @@ use crate::orders::{
 };
 
 /// Number of plans after which a resource that does not run here is forgotten. The executor is not told when a resource is
-/// deleted. Since level 5, the orders for the target of a migration say again what it has to know.
+/// deleted. The orders for the target of a migration say again what it has to know.
 pub(super) const ABSENCE_KEPT: u64 = 1_000;
 
 /// The agents and parameters by which resources were started here, by resource.

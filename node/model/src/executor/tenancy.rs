@@ -205,30 +205,26 @@ impl Executor {
 
     /// Ends the tenure in order. Every controller is told, because the leader may end before the log has the news.
     pub(super) fn sign_off(&mut self, asker: Option<ConnectionId>, out: &mut Effects) {
-        let sign_off = self.tenancy.as_ref().map(|own| {
-            let (mut running, roles) = (self.services(), self.known_roles());
-            // The log may never get the result of a promotion.
-            for (name, service) in &mut running {
-                if roles.get(name) == Some(&KnownRole::Promoted) {
-                    "promote".clone_into(&mut service.task);
-                }
+        let (mut running, roles) = (self.services(), self.known_roles());
+        // The log may never get the result of a promotion.
+        for (name, service) in &mut running {
+            if roles.get(name) == Some(&KnownRole::Promoted) {
+                "promote".clone_into(&mut service.task);
             }
-            let unacknowledged = self.outbox.values().map(|report| &report.resource);
-            let has_stopped = |name: &&String| self.holdings.is_absent(name);
-            let (journal, process) = (self.identity.journal, self.identity.incarnation);
-            SignOff {
-                tenant: Tenant { journal, process, tenure: Some(own.tenure) },
-                stopped: unacknowledged.filter(has_stopped).cloned().collect(),
-                running,
-            }
-        });
-        let message = sign_off.clone().map_or(FromExecutor::Leaving, FromExecutor::SignedOff);
+        }
+        let unacknowledged = self.outbox.values().map(|report| &report.resource);
+        let has_stopped = |name: &&String| self.holdings.is_absent(name);
+        let (journal, process) = (self.identity.journal, self.identity.incarnation);
+        let tenure = self.tenancy.as_ref().map(|own| own.tenure);
+        let sign_off = SignOff {
+            tenant: Tenant { journal, process, tenure },
+            stopped: unacknowledged.filter(has_stopped).cloned().collect(),
+            running,
+        };
+        let message = FromExecutor::SignedOff(sign_off.clone());
         let others = self.connections.iter().copied().filter(|to| Some(*to) != asker);
         out.messages.extend(asker.into_iter().chain(others).map(|to| (to, message.clone())));
-        out.leave = true;
-        if let Some(sign_off) = sign_off {
-            self.end(End::SignedOff(sign_off), out);
-        }
+        self.end(End::SignedOff(sign_off), out);
     }
 
     pub(super) fn dismiss(&mut self, why: Dismissal, out: &mut Effects) {
@@ -236,7 +232,7 @@ impl Executor {
             clearing.reaction = Some(reaction);
         }
         match why {
-            _ if self.tenancy.is_none() || self.is_dismissed() => {}
+            _ if self.is_dismissed() => {}
             Dismissal::Fenced(reaction) => self.end(End::Fenced(reaction), out),
             Dismissal::Namesake => self.end(End::Namesake, out),
             Dismissal::Outdated { number } => self.end(End::Superseded { number }, out),

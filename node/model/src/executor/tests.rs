@@ -3,6 +3,7 @@
 use lockstep_base::process::KillScope;
 
 use super::*;
+use crate::orders::tenure::{SignOff, Tenant};
 use crate::orders::{AgentName, Inventory, ResultCode, Status, Stock};
 
 mod delays;
@@ -39,6 +40,11 @@ fn run(transition: u64, action: u32, resource: &str, task: &str) -> Order {
 
 fn ok() -> Outcome {
     Outcome::new(ResultCode::OK, Status::Done, "")
+}
+
+fn signed_off() -> FromExecutor {
+    let tenant = Tenant { journal: 77, process: 1, tenure: None };
+    FromExecutor::SignedOff(SignOff::without_services(tenant))
 }
 
 fn not_running() -> Outcome {
@@ -380,7 +386,7 @@ fn leaving_is_reported_to_every_controller_before_the_process_ends() {
     let effects = rig.order(1, order(1, 1, Work::Leave));
     assert!(effects.leave);
     assert_eq!(reports(&effects).len(), 1);
-    assert_eq!(effects.messages[1..], [LEADER, NEXT_LEADER].map(|to| (to, FromExecutor::Leaving)));
+    assert_eq!(effects.messages[1..], [LEADER, NEXT_LEADER].map(|to| (to, signed_off())));
 }
 
 #[test]
@@ -604,5 +610,5 @@ fn without_quorum_it_leaves_only_if_no_leader_came_after_its_inventory() {
     assert_eq!(refusals(&rig.tell(own, alone(Work::Leave))), [OrderRefusal::NotAlone]);
     rig.tell(own, alone(Work::Operate(Inventory::question())));
     let effects = rig.tell(own, alone(Work::Leave));
-    assert_eq!((effects.leave, effects.messages), (true, vec![(own, FromExecutor::Leaving)]));
+    assert_eq!((effects.leave, effects.messages), (true, vec![(own, signed_off())]));
 }

@@ -32,9 +32,9 @@ pub enum ToExecutor {
     /// leave, or fence a node to take over from it. Ignored while another leader is followed.
     /// Repeated until it is answered.
     Alone { order: Order },
-    /// The executor's tenure may not take part. Only for an executor that has named its tenure.
+    /// The executor's tenure may not take part.
     Dismiss { term: u64, why: Dismissal },
-    /// All services that other nodes may migrate here. Only for an executor that has named its tenure.
+    /// All services that other nodes may migrate here.
     Expect { term: u64, services: Services },
 }
 
@@ -56,27 +56,14 @@ pub enum FromExecutor {
     Report(Report),
     /// An order that will not be carried out.
     Refused { key: OrderKey, refusal: OrderRefusal },
-    /// This executor leaves the cluster in order, and nothing runs on it any more.
-    Leaving,
+    /// Never sent. It keeps the numbers of the later variants, because executors of 0.1.6 stay connected during an upgrade.
+    Unused,
     /// The services that may run here, according to the journal. It precedes [`Self::Standing`].
     Holds { services: Services, progress: Progress },
     /// The executor has stored what [`ToExecutor::Expect`] said.
     Expecting(Services),
-    /// [`Self::Leaving`], with all that the log needs to know.
+    /// This executor leaves the cluster in order.
     SignedOff(SignOff),
-}
-
-impl FromExecutor {
-    /// The message for a controller that knows nothing of tenures.
-    pub fn without_tenure(self) -> Option<Self> {
-        match self {
-            Self::Holds { .. } | Self::Expecting(_) => None,
-            Self::SignedOff(_) => Some(Self::Leaving),
-            Self::Standing { .. } | Self::Report(_) | Self::Refused { .. } | Self::Leaving => {
-                Some(self)
-            }
-        }
-    }
 }
 
 /// Why an order is not carried out.

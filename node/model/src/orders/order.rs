@@ -5,7 +5,7 @@ use bincode::{Decode, Encode};
 use super::{FENCE, Fencing, Operation, Outcome, TARGET};
 
 /// The beginning of a report's resource, if its order was to switch off the node whose name follows. No id has a space.
-const SWITCHING_OFF: &str = "switching off ";
+pub(crate) const SWITCHING_OFF: &str = "switching off ";
 
 /// The transition and the action of an order. Unique during the life of the cluster, because
 /// the replicated log assigns transition numbers.
@@ -126,7 +126,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// The node that its order was to fence. Executors before 0.1.5 do not name it.
+    /// The node that its order was to fence.
     pub(crate) fn target(&self) -> Option<&str> {
         self.resource.strip_prefix(SWITCHING_OFF)
     }

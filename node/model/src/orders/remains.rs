@@ -2,7 +2,7 @@
 //! configured.
 //!
 //! Executors send them as a repeated [`Report`] of a task that no agent has, with the details as
-//! text. Older controllers can read that, and ignore reports that they never ordered.
+//! text.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +68,7 @@ impl Remains {
 
 /// What an executor knows to run on its node: its answer to the node's own controller when that has no quorum.
 ///
-/// Such a controller may have missed the latest plans. An executor of an older version refuses the question.
+/// Such a controller may have missed the latest plans.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inventory {
     /// The latest plan of which the executor had an order.
@@ -77,7 +77,7 @@ pub struct Inventory {
     pub running: BTreeMap<String, Remains>,
 }
 
-/// The roles of the resources in an [`Inventory`], as far as the executor knows them. An older executor knows none.
+/// The roles of the resources in an [`Inventory`], as far as the executor knows them.
 pub(crate) type Roles = BTreeMap<String, KnownRole>;
 
 /// The role in which the latest operation has left a resource.
@@ -88,7 +88,7 @@ pub(crate) enum KnownRole {
     Promoted,
 }
 
-/// The whole answer of an executor. An older controller reads it as an [`Inventory`].
+/// The whole answer of an executor.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Stock {
     #[serde(flatten)]

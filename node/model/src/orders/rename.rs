@@ -1,6 +1,6 @@
 //! The order that gives a service another name on its node.
 //!
-//! It is an operation of a task that no agent has. So an executor of an older version can read it, and fails it.
+//! It is an operation of a task that no agent has.
 
 use super::{AgentName, Operation, Order, OrderKey, Report, Work};
 

@@ -28,7 +28,7 @@ pub struct Tenure {
 pub struct Tenant {
     pub journal: u64,
     pub process: u64,
-    /// `None` for an executor of an older version, and for one that has last joined below level 6.
+    /// `None` in a life that was imported, derived from a CIB, or begun in a sandbox.
     pub tenure: Option<Tenure>,
 }
 
@@ -84,7 +84,7 @@ pub struct SignOff {
 }
 
 impl SignOff {
-    /// For an executor of an older version. Only the log knows what it leaves behind.
+    /// A sign-off that names no services. Only the log knows what the executor leaves behind.
     pub fn without_services(tenant: Tenant) -> Self {
         Self { tenant, running: Services::new(), stopped: BTreeSet::new() }
     }

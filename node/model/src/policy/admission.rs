@@ -12,7 +12,6 @@ use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
 use super::values::wrong_values;
 use super::{FAILED, fence_devices};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
@@ -37,15 +36,10 @@ pub struct Admitted {
 }
 
 impl Admitted {
-    /// The CIB to use in a group of this level.
+    /// The CIB as the cluster stores it.
     #[must_use]
-    pub fn for_level(self, level: u16) -> Document {
-        if Feature::KeepsSchemas.is_in(level) {
-            return self.as_given.unwrap_or(self.cib);
-        }
-        let mut cib = self.cib;
-        cib.remove_comments();
-        cib
+    pub fn into_stored(self) -> Document {
+        self.as_given.unwrap_or(self.cib)
     }
 
     /// The warnings and remarks that another configuration does not have.

@@ -188,7 +188,7 @@ fn count(entry: &SavedPlanText, wanted: ProgressText) -> usize {
     entry.progress.iter().filter(|at| **at == wanted).count()
 }
 
-/// Empty if the controller is older, or if this user may not read them.
+/// Empty if this user may not read them.
 fn versions(live: &Live) -> Vec<ConfigVersion> {
     live.ask(|client| client.config_history(0, None)).unwrap_or_default()
 }
@@ -221,11 +221,12 @@ fn list(target: &Target, last: usize, json: bool) -> Outcome {
             // A probe that finds a service running has not failed.
             failed => format!(", {failed} with another result than planned"),
         };
+        let lost = if entry.input_lost { ", input lost" } else { "" };
         vec![
             entry.transition.to_string(),
             when(entry.now),
             digest.unwrap_or("-").to_owned(),
-            format!("{}{failed}", entry.state),
+            format!("{}{failed}{lost}", entry.state),
             reason(entry, &all, &versions),
         ]
     });
@@ -313,6 +314,10 @@ fn replay(which: &Which, every: bool) -> Outcome {
     };
     let mut different = 0;
     for entry in chosen {
+        if every && entry.input_lost {
+            output::print(&format!("plan {}: input lost\n", entry.transition))?;
+            continue;
+        }
         let saved = Saved::read(&live, entry)?;
         let computed =
             saved.plan().ok().map(|(_, plan)| hex::encode(encode::digest(&plan.graph).0));

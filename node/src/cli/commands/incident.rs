@@ -217,7 +217,7 @@ fn plans_around(live: &Live, number: u64, within_s: u64) -> Result<Vec<PastPlan>
     let middle = fetch(&live.ask(|client| client.saved_plan(number))?)?;
     let (wanted, at) = (services(&middle.cib), middle.entry.now);
     let mut all = live.ask(Client::brief_history)?;
-    all.retain(|entry| entry.digest.is_some());
+    all.retain(|entry| entry.digest.is_some() && !entry.input_lost);
     let earlier: Vec<_> = all.iter().rev().filter(|entry| entry.transition < number).collect();
     let later: Vec<_> = all.iter().filter(|entry| entry.transition > number).collect();
     let mut plans = vec![middle];

@@ -22,6 +22,7 @@ use crate::cli::shared::process::runtime;
 use crate::cli::shared::status_text::look::Look;
 use crate::cli::shared::status_text::problems;
 use crate::cli::shared::status_text::problems::sentence;
+use crate::cli::shared::upgrade;
 use text::{Focus, text};
 
 /// Show problems and remedies, nodes, resources and the current plan.
@@ -64,6 +65,7 @@ pub(crate) fn run(arguments: Args) -> Outcome {
             return check(&client.status_with_problems().await?);
         }
         let first = arguments.look(&client).await?;
+        first.upgrade.iter().for_each(|steps| output::remark(steps));
         let has_screen = has_terminal() && Look::of_stdout().columns.is_some() && !arguments.json;
         match (arguments.watch, has_screen) {
             (false, _) => output::print(&first.text),
@@ -80,6 +82,8 @@ pub(crate) fn run(arguments: Args) -> Outcome {
 struct Seen {
     text: String,
     index: u64,
+    /// What the user has to do, if the controller runs 0.1.
+    upgrade: Option<String>,
 }
 
 impl Args {
@@ -122,7 +126,7 @@ impl Args {
                     + &super::cluster::links::summary(client, self.focus.verbose).await
             }
         };
-        Ok(Seen { text, index: status.controller.applied })
+        Ok(Seen { text, index: status.controller.applied, upgrade: upgrade::steps_for(&status) })
     }
 
     /// Prints every new status below the last one.
@@ -143,7 +147,7 @@ impl Args {
     async fn keep_on_screen(&self, client: &Client) -> Outcome {
         loop {
             match self.look(client).await {
-                Ok(Seen { text, index }) => {
+                Ok(Seen { text, index, .. }) => {
                     screen::draw(&text)?;
                     if client.events(index, WAIT_MS).await.is_ok() {
                         continue;

@@ -196,7 +196,7 @@ impl Live {
         self.ask(Client::status)
     }
 
-    /// The status without nodes, resources and actions. Earlier versions send all of it.
+    /// The status without nodes, resources and actions.
     pub(crate) fn brief_status(&self) -> Result<Status, Failure> {
         self.ask(Client::brief_status)
     }
@@ -240,15 +240,14 @@ impl Live {
         if_permitted(self.cib())
     }
 
-    /// The CIB with an entry for each operation under way, as in Pacemaker's CIB. Controllers of
-    /// the first release leave those out.
+    /// The CIB with an entry for each operation under way, as in Pacemaker's CIB.
     pub(crate) fn cib_with_pending(&self) -> Result<Document, Failure> {
         let ask = || self.parse(&self.send(Client::cib_with_pending)?);
         self.file().map_or_else(ask, CibFile::read)
     }
 
-    /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead: it is
-    /// older, ACLs are in force, or the change needs checks.
+    /// Disables a resource with a single request. `None` if the controller wants a whole configuration instead:
+    /// ACLs are in force, or the change needs checks.
     pub(crate) fn disable(&self, resource: &str) -> Result<Option<Changed<()>>, Failure> {
         let Backend::Cluster(connection) = &self.backend else { return Ok(None) };
         let request = DisableRequest { resource: resource.to_owned() };

@@ -72,7 +72,6 @@ impl Membership {
             members,
             device: devices.pop(),
             is_pair,
-            // An older controller does not know this request.
             network: live.ask(Client::links).unwrap_or_default(),
             own: present.controller.node,
             leader: present.controller.leader_node,
@@ -111,7 +110,7 @@ impl Membership {
 pub(super) fn is_quorate(live: &Live) -> Result<bool, Failure> {
     match live.ask(Client::quorum) {
         Ok(QuorumAnswer { quorate }) => Ok(quorate),
-        // An older controller does not know this request, and ACLs may forbid it.
+        // ACLs may forbid this request.
         Err(_) => Ok(live.brief_status()?.controller.leader.is_some()),
     }
 }

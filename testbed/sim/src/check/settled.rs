@@ -6,7 +6,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan, simulate};
-use lockstep_model::cluster::command::{Cleanup, Command, VERSION};
+use lockstep_model::cluster::command::{Cleanup, Command};
 use lockstep_model::cluster::nodes::unsteady::impaired;
 use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::cluster::plans::transition::Transition;
@@ -48,7 +48,6 @@ impl World {
                     }
                     if self.scenario.faults.is_empty() {
                         self.phase = Phase::Trouble;
-                        self.begin_upgrade();
                         self.after(self.scenario.trouble_us, Event::Heal);
                     } else {
                         self.begin_trouble();
@@ -245,10 +244,6 @@ impl World {
                 return Some(format!("the request to fence n{number} has no result"));
             }
         }
-        let level = cluster.versions().level();
-        if level != VERSION && self.phase != Phase::Settling {
-            return Some(format!("all are upgraded, and still at version {level}"));
-        }
         if let Some(node) = self.unwatched_node(cluster) {
             return Some(format!("{node} does not watch all shared disks"));
         }
@@ -393,7 +388,7 @@ pub(super) fn left_to_do(
     transition: u64,
     now: Timestamp,
 ) -> Result<Vec<String>, String> {
-    let planned = Engine.plan(cib, transition, now, VERSION)?;
+    let planned = Engine.plan(cib, transition, now)?;
     // A monitor that failed and recovered before the next plan is begun again by every plan, in Lockstep as in
     // Pacemaker, until the failure is cleaned up.
     let actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);

@@ -10,7 +10,6 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 use lockstep_engine::task::Task;
 use lockstep_model::cluster::event::What;
-use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::plans::action::{ends_service, meta, resource};
 use lockstep_model::cluster::plans::transition::Transition;
 use lockstep_model::controller::Effect;
@@ -61,8 +60,7 @@ impl World {
         let is_plan = |it: &Effect| matches!(it, Effect::Event(event) if matches!(event.what, What::Planned { .. }));
         let Some(controller) = &self.machines[machine].controller else { return };
         let (cluster, checks) = (controller.core.cluster(), &mut self.checks.waits);
-        let is_due =
-            Feature::DependsByNode.is_in(cluster.versions().level()) && effects.iter().any(is_plan);
+        let is_due = effects.iter().any(is_plan);
         let Some(plan) = cluster.transition().filter(|it| is_due && it.number > checks.plan) else {
             return;
         };

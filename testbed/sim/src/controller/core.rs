@@ -5,9 +5,8 @@ use lockstep_daemon::host::agent::FENCE;
 use lockstep_daemon::host::executor::{FromExecutor, ToExecutor, Work};
 use lockstep_daemon::host::fabric::FromController;
 use lockstep_model::cluster::event::What;
-use lockstep_model::controller::{ControllerError, Effect, Input, Joined};
+use lockstep_model::controller::{Effect, Input, Joined};
 use lockstep_model::orders::ConnectionId;
-use lockstep_model::orders::tenure::Tenure;
 
 use super::super::bugs::Bug;
 use super::super::moments;
@@ -92,9 +91,6 @@ impl World {
         );
         let effects = match controller.core.step(moment, input) {
             Ok(effects) => effects,
-            Err(ControllerError::TooOld { level, knows }) => {
-                return self.is_too_old(machine, level, knows);
-            }
             Err(error) => {
                 let what = format!("controller {} cannot go on: {error}", machine + 1);
                 return self.violate("robustness", what);
@@ -228,14 +224,8 @@ impl World {
         machine: MachineId,
         link: LinkId,
         executor: Joined,
-        tenure: Option<Tenure>,
     ) {
-        let connection = ConnectionId(link);
-        let input = match tenure {
-            Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
-            None => Input::Joined { connection, executor },
-        };
-        self.core_hears(machine, input);
+        self.core_hears(machine, Input::Joined { connection: ConnectionId(link), executor });
     }
 
     pub(in super::super) fn executor_says(

@@ -155,7 +155,6 @@ impl World {
     }
 
     fn core_has_members(&mut self, machine: MachineId, index: u64, members: &Members) {
-        self.record_voters(index, &members.voters);
         if let Some(controller) = self.controller(machine) {
             controller.inbox.push_back(Input::Members { index, voters: members.voters.clone() });
             if !members.is_joint() {

@@ -78,14 +78,8 @@ impl Policy for Switched {
         }
     }
 
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        self.0.plan(cib, transition, now, level)
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        self.0.plan(cib, transition, now)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {

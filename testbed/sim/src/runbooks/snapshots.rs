@@ -7,7 +7,6 @@ use lockstep_consensus::types::Members;
 use lockstep_daemon::host::executor::tenancy::Tenancy;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::RequestId;
-use lockstep_model::cluster::levels::feature::Feature;
 
 use super::super::disk::Disk;
 use super::super::world::{MachineId, World, note};
@@ -34,8 +33,7 @@ impl World {
     pub(super) fn guarded_machines(&self, cluster: &Cluster) -> BTreeSet<MachineId> {
         let is_guarded = |at: &MachineId| {
             let node = &self.machines[*at].name;
-            Feature::DoubtsOldLogs.is_in(cluster.versions().level())
-                && self.configuration.is_fenced()
+            self.configuration.is_fenced()
                 && !self.configuration.is_remote(node)
                 && cluster.nodes().contains_key(node)
         };

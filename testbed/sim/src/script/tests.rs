@@ -89,7 +89,7 @@ fn a_script_without_events_has_no_faults() {
         let (report, _) =
             Simulation::new(seed, Mode::Mixed).run_with(Choices::following(Story::default()));
         assert_eq!(report.finding, None, "seed {seed}");
-        assert_eq!((report.summary.faults, report.summary.upgrades), (0, 0), "seed {seed}");
+        assert_eq!(report.summary.faults, 0, "seed {seed}");
     }
 }
 

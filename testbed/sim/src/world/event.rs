@@ -14,7 +14,6 @@ use super::super::network::{End, LinkId};
 use super::super::runbooks::RunbookEvent;
 use super::super::script::{Source, Trigger};
 use super::super::shared_disks::DiskEvent;
-use super::super::upgrade::Program;
 use super::{CORE_TICK_US, LOOK_US, MachineId, PULSE_US, Part, Process, World};
 
 /// Something that happens at some time.
@@ -59,8 +58,6 @@ pub(crate) enum Event {
     Restart(MachineId),
     /// A node that left comes back.
     ComeBack(MachineId),
-    /// A controller gets the newer program, or the older one back.
-    Install(MachineId, Program),
     /// A controller hears that it was removed.
     Leave(Process),
     /// A watchdog may have run down.
@@ -139,7 +136,6 @@ impl World {
             Event::AttributeAgain(executor, change) => self.resend_attribute(executor, change),
             Event::Restart(machine) => self.restart_controller(machine),
             Event::ComeBack(machine) => self.come_back(machine),
-            Event::Install(machine, program) => self.install(machine, program),
             Event::Leave(process) => {
                 if self.lives(process) {
                     self.end_process(process.machine, Part::Controller, true);

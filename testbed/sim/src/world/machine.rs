@@ -10,7 +10,6 @@ use super::super::disk::Disk;
 use super::super::executor::ExecutorProcess;
 use super::super::members::Membership;
 use super::super::runbooks::Unit;
-use super::super::upgrade::Program;
 use super::super::watchdog::Timer;
 use super::clocks::MachineClock;
 use super::{Event, MachineId, World, note};
@@ -84,8 +83,6 @@ pub(crate) struct Machine {
     pub(crate) devices: BTreeSet<String>,
     /// Its relation to the group of controllers.
     pub(crate) membership: Membership,
-    /// The version of its controller's program.
-    pub(crate) program: Program,
     /// Time until which it cannot be switched on.
     pub(crate) unplugged_until: u64,
     pub(crate) watchdog: Timer,
@@ -140,7 +137,6 @@ impl Machine {
             tenancy: None,
             devices: BTreeSet::new(),
             membership: Membership::Spare,
-            program: Program::Newer,
             unplugged_until: 0,
             watchdog,
             left: false,

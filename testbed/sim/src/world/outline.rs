@@ -14,7 +14,6 @@ use crate::mode::{Fencing, Setup, Size};
 use crate::scenario::{Profile, Scenario};
 use crate::script::Choices;
 use crate::twins::Twins;
-use crate::upgrade::Program;
 use crate::variants::Variant;
 use crate::watchdog::Timer;
 use crate::{Simulation, storage_fencing, supplies};
@@ -39,7 +38,6 @@ pub(super) struct Outline<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) variant: Option<Variant>,
     pub(super) case: Option<&'a Arc<Case>>,
-    pub(super) has_upgrade: bool,
     pub(super) choices: &'a mut Choices,
 }
 
@@ -65,9 +63,6 @@ impl Outline<'_> {
         {
             let copy = Machine::new(name.clone(), *clock, *watchdog, bug);
             machines.push(Machine { unplugged_until: FOREVER_US, ..copy });
-        }
-        if self.has_upgrade {
-            machines.iter_mut().for_each(|machine| machine.program = Program::Older);
         }
         machines
     }

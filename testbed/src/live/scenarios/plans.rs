@@ -11,7 +11,6 @@ use lockstep_daemon::api::types::{ProgressText, SavedPlanText};
 use lockstep_engine::graph::{GraphActionKind, Synapse};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::policy::Engine;
 
@@ -69,7 +68,7 @@ fn again(told: &SavedPlanText, cib: &str) -> Result<PlanGraph, String> {
     let cib = Document::parse(cib.as_bytes(), &Limits::default())
         .map_err(|error| format!("its input cannot be read: {error}"))?;
     let now = Timestamp { seconds: told.now, offset: told.utc_offset };
-    let planned = Engine.plan(&cib, told.transition, now, VERSION)?;
+    let planned = Engine.plan(&cib, told.transition, now)?;
     let digest = hex::encode(planned.digest);
     if told.digest.as_ref() != Some(&digest) {
         return Err(format!("digest {digest}, and it was {:?}", told.digest));

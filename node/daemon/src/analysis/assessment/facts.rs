@@ -197,18 +197,7 @@ impl Remark {
                 "it joins by itself within a minute",
             )
         });
-        let retired = controller.retired_level().map(Self::of_retired_level);
-        retired.into_iter().chain(excluded).chain(threatened).chain(returning).collect()
-    }
-
-    fn of_retired_level(level: u16) -> Self {
-        let remark = Self::warning(
-            format!("The cluster is at level {level}, at which this version manages no service"),
-            "a controller has a program from before 0.1.5 or has not started, or `hold-level` is set",
-            "upgrade and start all controllers, and end that hold. Or install 0.1.5 first, which runs beside older \
-             programs. To see the versions:",
-        );
-        Self { weight: Weight::Error, ..remark }.with_command("lockstep cluster members")
+        excluded.chain(threatened).chain(returning).collect()
     }
 
     fn of_exclusion(node: &str, why: Exclusion) -> Self {
@@ -227,11 +216,6 @@ impl Remark {
                 format!("Two running machines are called {node}"),
                 "the second one gets no services",
                 format!("on the second one, {RENAME}"),
-            ),
-            Exclusion::Fenced => Self::warning(
-                format!("{node} was fenced, and is still running"),
-                "it stays out, and its executor is too old to stop its services",
-                format!("restart the machine {node}"),
             ),
             Exclusion::OldJournal => Self::warning(
                 format!("{node} was fenced, and is still running"),

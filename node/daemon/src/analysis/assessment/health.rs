@@ -78,8 +78,7 @@ pub(crate) fn lost_log(node: &str, finding: &str) -> Problem {
         .because(&format!("{finding}; its controller takes no part until a majority of the others has sent it their log"))
         .at(node)
         .advised(format!(
-            "{node} returns by itself once the other controllers have a quorum without it. If their leader is older \
-             than 0.1.5, give the lead to an upgraded one with `lockstep cluster transfer`. If too few of them have a \
+            "{node} returns by itself once the other controllers have a quorum without it. If too few of them have a \
              sound log, switch the machines with damaged logs off, and run `lockstep cluster take-over --force` on \
              another one. For that, and for a single controller, see \"Damaged files\" in restore.md"
         ))

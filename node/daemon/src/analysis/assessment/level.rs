@@ -2,7 +2,7 @@
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_model::cluster::levels::versions::HOLD;
+use lockstep_model::cluster::versions::HOLD;
 
 use crate::analysis::problems::Problem;
 use crate::api::types::Status;
@@ -76,6 +76,6 @@ mod tests {
         assert_eq!(held_back(&status(7, 8, [8, 8, 8])), None, "its announcement is under way");
         let behind = Some("it has not caught up".to_owned());
         assert_eq!(held_back(&Status { behind, ..status(7, 8, [8, 7, 7]) }), None);
-        assert_eq!(held_back(&Status::example(json!({}))), None, "an older controller answers");
+        assert_eq!(held_back(&Status::example(json!({}))), None, "the status has no level");
     }
 }

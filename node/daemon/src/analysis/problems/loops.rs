@@ -44,13 +44,7 @@ pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Opt
     } else {
         let severity = if joined.is_some() { Severity::Warning } else { Severity::Error };
         let problem = Problem::new(severity, format!("{node} {fenced}")).continued(&why);
-        if past.counts_streaks() {
-            problem.helped_by(cleanup).advised(format!("fix the cause on {node}, then:"))
-        } else {
-            problem
-                .helped_by("systemctl disable --now lockstep")
-                .advised(format!("on {node}, do this, fix the cause, and enable it again:"))
-        }
+        problem.helped_by(cleanup).advised(format!("fix the cause on {node}, then:"))
     };
     Some(Problem { since: Some(first_at), latest: Some(latest_at), ..problem })
 }

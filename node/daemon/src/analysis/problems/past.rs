@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
-use lockstep_model::cluster::fencing::loops::STREAK_GAP_S;
 use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
 use lockstep_model::cluster::rollout::Rollout;
@@ -24,8 +23,8 @@ pub struct Past {
     untried: BTreeSet<String>,
     /// Failed operations, oldest first.
     failures: Vec<FailedOperation>,
-    /// Repeated fencings by node, if the cluster counts them.
-    loops: Option<BTreeMap<String, FencingLoop>>,
+    /// Repeated fencings by node.
+    loops: BTreeMap<String, FencingLoop>,
     /// The resources whose starts are under way. The CIB does not show them yet.
     pub(crate) being_started: BTreeSet<String>,
     /// The nodes whose fencing is planned or under way. The CIB need not show a reason any more.
@@ -132,7 +131,7 @@ impl Past {
         self.failures.clear();
         self.rollout.stopped.iter_mut().for_each(|why| "root can see why".clone_into(why));
         (self.is_idle, self.failed_plans) = (false, None);
-        self.loops.iter_mut().flat_map(BTreeMap::values_mut).for_each(|one| one.cause = None);
+        self.loops.values_mut().for_each(|one| one.cause = None);
     }
 
     /// Only these fencings, without their reasons.
@@ -142,10 +141,24 @@ impl Past {
         Self { now, fencings, ..Self::default() }
     }
 
-    /// For tests: fencings, each with the CIB before it.
+    /// For tests: fencings, each with the CIB before it. Those that have switched a node off are one streak.
     pub fn told(fencings: impl Iterator<Item = (FencingRecord, String)>, now: i64) -> Self {
         let with_input = |(record, cib): (_, String)| (record, BeforeFencing::told(&cib));
-        Self { now, fencings: fencings.map(with_input).collect(), ..Self::default() }
+        let mut past =
+            Self { now, fencings: fencings.map(with_input).collect(), ..Self::default() };
+        for (record, _) in past.fencings.iter().filter(|(record, _)| record.is_off()) {
+            let (earlier, at) = (past.loops.get(&record.target), record.at);
+            let streak = FencingLoop {
+                count: earlier.map_or(1, |it| it.count + 1),
+                first_at: earlier.map_or(at, |it| it.first_at),
+                latest_at: at,
+                longest_gap_s: earlier.map_or(0, |it| it.longest_gap_s.max(at - it.latest_at)),
+                cause: earlier.and_then(|_| past.cause_of(record)),
+                is_held: false,
+            };
+            past.loops.insert(record.target.clone(), streak);
+        }
+        past
     }
 
     /// The fencings of a node, oldest first.
@@ -205,38 +218,9 @@ impl Past {
         self.fencings.iter().find(|(record, _)| record == fencing).map(|(_, before)| before)
     }
 
-    /// Whether the cluster counts fencings by cause, and ends loops by itself.
-    pub(super) fn counts_streaks(&self) -> bool {
-        self.loops.is_some()
-    }
-
-    /// The latest fencings of a node that belong together. Unless the cluster counts them, only their times tell.
+    /// The latest fencings of a node that belong together.
     pub(super) fn fencing_loop(&self, node: &str) -> Option<FencingLoop> {
-        if let Some(loops) = &self.loops {
-            return loops.get(node).cloned();
-        }
-        let mut fencings = self.fencings_of(node).rev().filter(|fencing| fencing.is_off());
-        let latest = fencings.next()?;
-        let (mut count, mut first_at, mut longest_gap_s) = (1, latest.at, 0);
-        for fencing in fencings {
-            let gap_s = first_at - fencing.at;
-            if gap_s > STREAK_GAP_S {
-                break;
-            }
-            // The fencing for a take-over is recorded together with the one that made it necessary.
-            count += u32::from(gap_s > 1);
-            longest_gap_s = longest_gap_s.max(gap_s);
-            first_at = fencing.at;
-        }
-        let cause = (count > 1).then(|| self.cause_of(latest)).flatten();
-        Some(FencingLoop {
-            count,
-            first_at,
-            latest_at: latest.at,
-            longest_gap_s,
-            cause,
-            is_held: false,
-        })
+        self.loops.get(node).cloned()
     }
 
     /// When the first of the latest `count` failures of an operation on a node happened.
@@ -288,8 +272,8 @@ fn failed_plans(cluster: &Cluster) -> Option<FailedPlans> {
     })
 }
 
-fn loops_of(cluster: &Cluster) -> Option<BTreeMap<String, FencingLoop>> {
-    let loops = cluster.fencing_streaks()?.map(|(node, streak)| {
+fn loops_of(cluster: &Cluster) -> BTreeMap<String, FencingLoop> {
+    let loops = cluster.fencing_streaks().map(|(node, streak)| {
         let one = FencingLoop {
             count: streak.count,
             first_at: streak.first_at,
@@ -300,7 +284,7 @@ fn loops_of(cluster: &Cluster) -> Option<BTreeMap<String, FencingLoop>> {
         };
         (node.to_owned(), one)
     });
-    Some(loops.collect())
+    loops.collect()
 }
 
 impl FailedOperation {

@@ -17,7 +17,7 @@ impl Client {
         self.get("/v1/status").await
     }
 
-    /// The status without nodes, resources and actions. Earlier versions send all of it.
+    /// The status without nodes, resources and actions.
     pub async fn brief_status(&self) -> Result<Status, ClientError> {
         self.get("/v1/status?brief=true").await
     }
@@ -47,8 +47,7 @@ impl Client {
         self.get_text("/v1/cib").await
     }
 
-    /// The CIB with an entry for each operation under way, as Pacemaker has it. Controllers of the first release leave
-    /// these entries out.
+    /// The CIB with an entry for each operation under way, as Pacemaker has it.
     pub async fn cib_with_pending(&self) -> Result<String, ClientError> {
         self.get_text("/v1/cib?pending=true").await
     }

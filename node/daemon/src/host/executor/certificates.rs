@@ -126,7 +126,7 @@ impl Certificates {
         let mut met = None;
         loop {
             let answer = self.relay.ask(PeerRequest::Rotation { met }.encode()).await;
-            // An older controller answers with an error.
+            // Without a controller, the answer is an error.
             let pause = match serde_json::from_slice(&answer.body).unwrap_or(Instruction::Rest) {
                 Instruction::Rest => ROTATION_PAUSE,
                 Instruction::Wait => STAGE_PAUSE,

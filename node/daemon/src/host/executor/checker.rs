@@ -41,7 +41,7 @@ const DEFECT_AGAIN: Duration = Duration::from_secs(300);
 /// Time after which any check is repeated.
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Pause after a request that failed. A controller of an earlier version refuses all of them.
+/// Pause after a request that failed.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Time limit for a controller's answer. A watch lasts less.

@@ -78,9 +78,6 @@ impl Containers {
     async fn ask(&self, asked: Asked) -> Result<Vec<u8>, String> {
         match self.relay.ask(asked).await {
             Answer { code: 200, body } => Ok(body),
-            Answer { code: 404, .. } => {
-                Err("the controllers are of an older version: upgrade them".into())
-            }
             refusal => Err(refusal.reason()),
         }
     }

@@ -20,7 +20,7 @@ use crate::host::fabric::{
     self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
 };
 use crate::host::security::files::Files;
-use crate::host::security::{NODES, TENANTS, renew};
+use crate::host::security::{TENANTS, renew};
 
 /// Time limit for making a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
@@ -143,21 +143,18 @@ impl Dialers {
 /// A connection whose greeting was accepted.
 struct Line {
     controller: u64,
-    knows_tenures: bool,
     link: Link<ToController, FromController>,
 }
 
 /// The sending side of a connection.
 pub(super) struct Outlet {
     pub(super) send: mpsc::Sender<ToController>,
-    knows_tenures: bool,
 }
 
 impl Outlet {
-    /// Sends a message, as far as the controller understands it. Returns whether the connection keeps up.
+    /// Sends a message. Returns whether the connection keeps up.
     pub(super) fn tell(&self, message: FromExecutor) -> bool {
-        let message = if self.knows_tenures { Some(message) } else { message.without_tenure() };
-        message.is_none_or(|message| self.send.try_send(ToController::Executor(message)).is_ok())
+        self.send.try_send(ToController::Executor(message)).is_ok()
     }
 }
 
@@ -224,18 +221,14 @@ impl Dialer {
             let stream = self.links.routes.connect(&self.address).await?;
             // Each message matters now.
             stream.set_nodelay(true)?;
-            self.dialling.credentials.connect_for_any(stream, ANY_MEMBER, &[TENANTS, NODES]).await
+            self.dialling.credentials.connect(stream, ANY_MEMBER, TENANTS).await
         };
         let connected = tokio::time::timeout(CONNECT_TIME, connect).await;
         let mut stream =
             connected.map_err(|_| GreetingError::Slow)?.map_err(fabric::FrameError::from)?;
-        let mut hello = self.dialling.hello.borrow().clone();
-        let knows_tenures = TENANTS.is_spoken(&stream);
-        if !knows_tenures {
-            hello.greeter = hello.greeter.without_tenure().0;
-        }
+        let hello = self.dialling.hello.borrow().clone();
         let controller = fabric::greet(&mut stream, &hello).await?;
-        Ok(Line { controller, knows_tenures, link: Link::new(stream, self.dialling.heartbeat) })
+        Ok(Line { controller, link: Link::new(stream, self.dialling.heartbeat) })
     }
 
     /// Passes on what comes; `false` when there is no receiver any more.
@@ -248,15 +241,9 @@ impl Dialer {
         line: Line,
         mut ended: broadcast::Receiver<u64>,
     ) -> bool {
-        let Line { controller, knows_tenures, link: Link { send, mut receive } } = line;
+        let Line { controller, link: Link { send, mut receive } } = line;
         let _way = self.dialling.relay.opened(connection, &send);
-        if self
-            .dialling
-            .events
-            .send(Event::Opened(connection, Outlet { send, knows_tenures }))
-            .await
-            .is_err()
-        {
+        if self.dialling.events.send(Event::Opened(connection, Outlet { send })).await.is_err() {
             return false;
         }
         let mut is_wanted = self.is_wanted.clone();
@@ -342,7 +329,7 @@ mod tests {
                 matches!(closed, Some(Event::Input(Input::Closed(at))) if at == connection);
             assert!(is_closed);
         };
-        let line = Line { controller: 1, knows_tenures: true, link: Link::new(near, heartbeat) };
+        let line = Line { controller: 1, link: Link::new(near, heartbeat) };
         let mut ended = dialer.ended.subscribe();
         let attends = dialer.attend(connection, line, dialer.ended.subscribe());
         let both = async { tokio::join!(attends, gives_up) };

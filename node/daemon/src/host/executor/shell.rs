@@ -579,10 +579,8 @@ impl Shell {
 fn greeter(core: &Executor) -> Greeter {
     let Identity { node, journal, incarnation } = core.identity().clone();
     let acknowledged = core.acknowledged();
-    match core.tenancy().map(|tenancy| tenancy.tenure) {
-        Some(tenure) => Greeter::Tenant { node, journal, incarnation, acknowledged, tenure },
-        None => Greeter::Executor { node, journal, incarnation, acknowledged },
-    }
+    let tenure = core.tenancy().expect("the shell has begun a tenure").tenure;
+    Greeter::Executor { node, journal, incarnation, acknowledged, tenure }
 }
 
 /// A task that ends with its owner.

@@ -1,6 +1,6 @@
 //! Requests between machines that are not part of the API, with their paths and encodings.
 //!
-//! They travel as an [`Asked`], like the requests of agents. An older controller closes a connection on which it receives
+//! They travel as an [`Asked`], like the requests of agents. A controller closes a connection on which it receives
 //! an unknown message, but answers an unknown path with an error.
 
 #[cfg(test)]
@@ -81,7 +81,7 @@ pub(crate) enum PeerRequest {
 pub(crate) struct CapacityReport {
     #[serde(flatten)]
     pub(crate) capacity: Capacity,
-    /// The limit for concurrent actions. Earlier releases neither send nor read it.
+    /// The limit for concurrent actions.
     pub(crate) action_limit: Option<NonZeroU32>,
 }
 

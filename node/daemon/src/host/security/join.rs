@@ -37,7 +37,7 @@ use crate::host::config::{ControllerAddress, Timers};
 use crate::host::fabric::{FrameError, read_frame, write_frame};
 
 /// The versions of this protocol.
-const VERSION: u16 = 1;
+const VERSION: u16 = 2;
 /// Largest request in bytes.
 const MAX_REQUEST: usize = 4 << 10;
 /// Largest answer in bytes.

@@ -241,7 +241,7 @@ async fn no_bytes_of_a_stranger_do_harm() {
 #[tokio::test]
 async fn a_machine_of_another_release_is_told_so() {
     let request = Request {
-        version: 2,
+        version: 1,
         token: [1; 8],
         node: "n2".into(),
         address: String::new(),
@@ -254,7 +254,7 @@ async fn a_machine_of_another_release_is_told_so() {
     let payload = codec::encode(&Proven { request, proof });
     write_frame(&mut whole, &payload).await.expect("into memory");
     match attend(&whole).await {
-        Err(NotAdmitted::Refused(why)) => assert!(why.contains("version 2"), "{why}"),
+        Err(NotAdmitted::Refused(why)) => assert!(why.contains("version 1"), "{why}"),
         other => panic!("{other:?}"),
     }
 }

@@ -17,7 +17,6 @@ use lockstep_consensus::transport::RejectedConnections;
 use lockstep_consensus::types::Members;
 use lockstep_model::controller::{Input, Joined};
 use lockstep_model::orders::ConnectionId;
-use lockstep_model::orders::tenure::Tenure;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
@@ -57,8 +56,8 @@ pub(super) struct About {
     pub(super) checks: http::Checks,
 }
 
-/// Takes the connections of both versions of the protocol, for as long as the port is open.
-pub(super) async fn serve([mut newer, mut older]: [Connections; 2], about: About) {
+/// Takes the connections of executors and controllers, for as long as the port is open.
+pub(super) async fn serve([mut executors, mut controllers]: [Connections; 2], about: About) {
     let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     let restrictions = Restrictions::default();
     // Aborted when the port is closed.
@@ -70,8 +69,8 @@ pub(super) async fn serve([mut newer, mut older]: [Connections; 2], about: About
             return;
         };
         let accepted = tokio::select! {
-            accepted = newer.recv() => accepted,
-            accepted = older.recv() => accepted,
+            accepted = executors.recv() => accepted,
+            accepted = controllers.recv() => accepted,
         };
         let Some(Accepted { stream, from, .. }) = accepted else {
             return;
@@ -125,13 +124,14 @@ async fn attend(
         return Err(GreetingError::Refused(why));
     }
     let name = match &hello.greeter {
-        Greeter::Executor { node, .. } | Greeter::Tenant { node, .. } => node_name(node),
+        Greeter::Unused => return Err(GreetingError::Stranger),
+        Greeter::Executor { node, .. } => node_name(node),
         Greeter::Controller { id } => member_name(*id),
     };
     let Some(mut key) = peer_key(&stream).filter(|_| is_called(&stream, &name)) else {
         return Err(GreetingError::CertificateMismatch(name));
     };
-    let (greeter, tenure) = hello.greeter.without_tenure();
+    let greeter = hello.greeter;
     if let Greeter::Executor { ref node, incarnation, .. } = greeter {
         if is_controller_of(node, &stream, about) {
             key = access::admitted_key(node, &about.core).await.unwrap_or(key);
@@ -141,14 +141,7 @@ async fn attend(
             fabric::welcome(&mut stream, &refusal).await?;
             return Err(GreetingError::Refused(format!("node '{node}' was removed or replaced")));
         }
-        let remark = tenure.is_none().then(|| access::too_old(node));
-        about.core.board.send_modify(|findings| findings.turned_away.record(node, remark));
-        if tenure.is_none() && !applicant.has_joined(&about.core).await {
-            let why =
-                format!("the executor of {node} is from before 0.1.5: upgrade Lockstep there");
-            fabric::welcome(&mut stream, &Welcome::No(why.clone())).await?;
-            return Err(GreetingError::Refused(why));
-        }
+        about.core.board.send_modify(|findings| findings.turned_away.record(node, None));
     }
     if let Greeter::Controller { id } = greeter
         && !about.group.status().members.contains(id)
@@ -165,12 +158,12 @@ async fn attend(
     // Aborted when the connection ends.
     let mut tasks = JoinSet::new();
     tasks.spawn(announce(about.core.links().own.subscribe(), link.send.downgrade()));
-    if let Greeter::Executor { node, journal, incarnation, acknowledged } = greeter {
+    if let Greeter::Executor { node, journal, incarnation, acknowledged, tenure } = greeter {
         if let Some(ends) = ends {
             tasks.spawn(about.core.clone().watch_packets(node.clone(), ends));
         }
-        let executor = Joined { node, journal, incarnation, acknowledged };
-        attend_executor(link, connection, (executor, tenure), key, restrictions, about).await;
+        let executor = Joined { node, journal, incarnation, acknowledged, tenure };
+        attend_executor(link, connection, executor, key, restrictions, about).await;
     } else {
         attend_controller(link, about).await;
     }
@@ -187,7 +180,7 @@ fn is_controller_of(node: &str, stream: &TlsStream<TcpStream>, about: &About) ->
 async fn attend_executor(
     link: Link<FromController, ToController>,
     connection: ConnectionId,
-    (executor, tenure): (Joined, Option<Tenure>),
+    executor: Joined,
     key: PublicKey,
     restrictions: &Restrictions,
     about: &About,
@@ -197,7 +190,7 @@ async fn attend_executor(
     tracing::info!(node, incarnation, "executor connected");
     // The queue is the core's alone: the connection ends when the core drops it.
     let queue = send.downgrade();
-    if !about.core.send(Message::Opened(connection, executor, tenure, send)).await {
+    if !about.core.send(Message::Opened(connection, executor, send)).await {
         return;
     }
     let mut known = Arc::default();
@@ -387,6 +380,7 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
 
 #[cfg(test)]
 mod tests {
+    use lockstep_model::orders::tenure::Tenure;
     use std::net::SocketAddr;
     use std::path::Path;
     use std::time::Duration;
@@ -404,8 +398,8 @@ mod tests {
         let credentials = Arc::new(files.credentials().expect("they fit"));
         let address = SocketAddr::from(([127, 0, 0, 1], 0));
         let peers = [(1, address)].into();
-        let folder = home.join("controller");
-        let config = RuntimeConfig::new("c", 1, address, peers, folder, credentials);
+        let fcontrollers = home.join("controller");
+        let config = RuntimeConfig::new("c", 1, address, peers, fcontrollers, credentials);
         let (group, events) = runtime::start(config).await.expect("a group");
         let (inbox, core) = mpsc::channel(8);
         let doorkeeper = Doorkeeper { cluster: "c".into(), files, timers: Timers::default() };
@@ -427,7 +421,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_what_every_controller_understands_is_proposed_for_another_one() {
-        let home = tempfile::tempdir().expect("a folder");
+        let home = tempfile::tempdir().expect("a fcontrollers");
         let (about, _core, mut events) = controller(home.path()).await;
         let leads = about.group.wait_for(|status| status.leader == Some(1));
         leads.await.expect("it runs");
@@ -437,10 +431,10 @@ mod tests {
         let command = Command::ConfirmFenced { node: "n1".into() };
         let good = Entry { at: 7, request: None, command };
         let good = good.encode();
-        let newer = [&u16::MAX.to_le_bytes(), &good[2..]].concat();
+        let executors = [&u16::MAX.to_le_bytes(), &good[2..]].concat();
         let torn = good[..good.len() - 1].to_vec();
         let proposes = async {
-            for (entry, is_taken) in [(newer, false), (torn, false), (good.clone(), true)] {
+            for (entry, is_taken) in [(executors, false), (torn, false), (good.clone(), true)] {
                 let proposal = ToController::Propose { number: 1, entry };
                 other.send.send(proposal).await.expect("it is connected");
                 let answer = other.receive.recv().await;
@@ -464,17 +458,19 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_ends_when_the_core_gives_it_up() {
-        let home = tempfile::tempdir().expect("a folder");
+        let home = tempfile::tempdir().expect("a fcontrollers");
         let (about, mut core, _events) = controller(home.path()).await;
         let (near, far) = tokio::io::duplex(1 << 10);
         let mut executor: Link<ToController, FromController> = Link::new(near, about.heartbeat);
-        let joined = Joined { node: "n1".into(), journal: 1, incarnation: 1, acknowledged: 0 };
+        let tenure = Tenure { machine: 1, boot: 1, number: 1 };
+        let joined =
+            Joined { node: "n1".into(), journal: 1, incarnation: 1, acknowledged: 0, tenure };
         let link = Link::new(far, about.heartbeat);
         let restrictions = Restrictions::default();
         let attending = attend_executor(
             link,
             ConnectionId(1),
-            (joined, None),
+            joined,
             PublicKey([0; 32]),
             &restrictions,
             &about,

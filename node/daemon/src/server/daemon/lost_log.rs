@@ -8,21 +8,15 @@ use std::time::Duration;
 use futures_util::future::{join, pending};
 use lockstep_consensus::log::Damage;
 use lockstep_consensus::runtime::Handle;
-use lockstep_consensus::tls::port::{Accepted, Connections};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::last_machine::LastMachine;
-use super::{DaemonError, Sockets};
+use super::{DaemonError, Sockets, refusals};
 use crate::analysis::assessment::{copied_log, lost_log};
-use crate::host::fabric::{self, Greeter, Welcome};
-use crate::server::http;
 
 /// Time for which clients wait, before they are told the reason. A majority sends the log sooner.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Time limit for one node's greeting.
-const GREETING_TIME: Duration = Duration::from_secs(1);
 
 /// Returns at once if the controller can trust its log.
 pub(super) async fn wait(
@@ -40,8 +34,13 @@ pub(super) async fn wait(
     let refuse = async {
         sleep(PATIENCE).await;
         tracing::error!(advice = problem.advice, "{}", problem.text);
-        let clients = refuse_clients(&sockets.api, problem.text.clone(), problem.advice.clone());
-        join(clients, refuse_nodes(&mut sockets.nodes, why)).await;
+        let reason = move || (problem.text.clone(), problem.advice.clone());
+        let why = format!("{why}, and `lockstep status` there says more");
+        join(
+            refusals::to_clients(&sockets.api, || true, reason),
+            refusals::to_nodes(&mut sockets.nodes, &why, drop),
+        )
+        .await;
         pending().await
     };
     tokio::select! {
@@ -51,30 +50,5 @@ pub(super) async fn wait(
         }
         Some(_) = group.wait_for(|status| status.removed) => Err(DaemonError::Removed { while_running: false }),
         never = refuse => never,
-    }
-}
-
-async fn refuse_clients(api: &TcpListener, text: String, hint: Option<String>) {
-    if let Err(error) = http::refuse_all(api, text, hint).await {
-        tracing::warn!(%error, "cannot tell clients why this controller waits");
-    }
-}
-
-/// Tells the other controllers why this one is missing. Executors try again by themselves.
-async fn refuse_nodes([newer, older]: &mut [Connections; 2], why: &str) {
-    loop {
-        let accepted = tokio::select! {
-            accepted = newer.recv() => accepted,
-            accepted = older.recv() => accepted,
-        };
-        let Some(Accepted { mut stream, .. }) = accepted else { return };
-        let answer = async {
-            if let Greeter::Controller { .. } = fabric::hear(&mut stream).await.ok()?.greeter {
-                let why = format!("{why}, and `lockstep status` there says more");
-                fabric::welcome(&mut stream, &Welcome::No(why)).await.ok()?;
-            }
-            Some(())
-        };
-        let _ = timeout(GREETING_TIME, answer).await;
     }
 }

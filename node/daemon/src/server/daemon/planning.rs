@@ -16,14 +16,8 @@ pub(super) struct Aside(pub(super) Arc<dyn Policy>);
 
 #[deny(clippy::missing_trait_methods)]
 impl Policy for Aside {
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String> {
-        without_real_time(|| self.0.plan(cib, transition, now, level))
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
+        without_real_time(|| self.0.plan(cib, transition, now))
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {

@@ -25,7 +25,7 @@ pub(super) async fn apply(data_dir: PathBuf, core: CoreHandle) {
     }
     let mut news = core.news();
     let submitted = tokio::spawn(async move {
-        // A new group reaches its level only after its first entries.
+        // A new group has no leader at first.
         while !matches!(core.submit(Command::Preset).await, Ok(_) | Err(SubmitError::Refused(_))) {
             if news.changed().await.is_err() {
                 return;

@@ -41,7 +41,6 @@ pub(super) struct StartUp {
 struct State {
     cib: Document,
     epoch: Epoch,
-    level: u16,
     present: Present,
 }
 
@@ -191,7 +190,7 @@ impl State {
         let read = core.ask(|view| {
             let cluster = view.cluster();
             let (cib, present) = (cluster.cib().clone(), Present::of(cluster));
-            Self { cib, epoch: cluster.epoch(), level: cluster.versions().level(), present }
+            Self { cib, epoch: cluster.epoch(), present }
         });
         read.await
     }
@@ -206,7 +205,7 @@ impl State {
             cib.write_xml(cib.child(cib.root(), "configuration")?, &mut text);
             Some(text)
         };
-        let offered = foreign.admitted.clone().map(|admitted| admitted.for_level(self.level));
+        let offered = foreign.admitted.clone().map(|admitted| admitted.into_stored());
         if offered.is_some_and(|offered| configuration(&offered) == configuration(&self.cib)) {
             return Unused::Same;
         }
@@ -230,7 +229,7 @@ async fn propose(
     for harm in &admitted.harmful {
         tracing::error!("cib.xml: {harm}");
     }
-    let command = state.replaced_by(&admitted.for_level(state.level));
+    let command = state.replaced_by(&admitted.into_stored());
     core.submit(command).await.map_err(io::Error::other)?;
     let (path, version) = (file.path.display(), foreign.offered.version);
     tracing::info!(%path, %version, "the cluster takes its configuration from this file");

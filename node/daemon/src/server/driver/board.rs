@@ -57,8 +57,6 @@ pub(crate) type Board = watch::Sender<Findings>;
 
 impl CoreHandle {
     /// The offers of the controllers that answer, by node, this one first.
-    ///
-    /// The request does not wait for a level: that of a new group stays low until all its members have started.
     pub(crate) async fn offers(&self) -> Vec<(String, Offer)> {
         let (group, silent) = (self.group(), self.silent());
         let name = |id| group.members.names.get(&id).cloned().unwrap_or_default();
@@ -69,7 +67,6 @@ impl CoreHandle {
         let until = tokio::time::Instant::now() + ANSWER_TIME;
         for (id, answer) in answers {
             if let Ok(Ok(answer)) = tokio::time::timeout_at(until, answer).await {
-                // An earlier release does not know the request, and always keeps the cluster's configuration.
                 offers.push((name(id), serde_json::from_slice(&answer.body).unwrap_or_default()));
             }
         }

@@ -35,6 +35,7 @@ use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::fabric::FromController;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::priority;
+use crate::server::import::Filter;
 
 /// Maximum number of queued inputs.
 const INBOX: usize = 4096;
@@ -77,12 +78,13 @@ impl From<String> for Ended {
 }
 
 /// Starts the thread. The returned channel closes when the core ends, with a reason if that was
-/// unexpected.
+/// unexpected. `past` has the events from before an import.
 pub(crate) fn start(
     about: About,
     controller: Controller,
     group: Handle,
-    mut group_events: mpsc::Receiver<GroupEvent>,
+    mut group_events: Filter,
+    past: Vec<Event>,
 ) -> std::io::Result<(CoreHandle, oneshot::Receiver<Option<Ended>>)> {
     let (inbox, messages) = mpsc::channel(INBOX);
     let (proposals, proposed) = mpsc::channel(OUTBOX);
@@ -90,6 +92,7 @@ pub(crate) fn start(
     let (leadership, leadership_watch) = watch::channel(Leadership::none_yet(about.clock.unix_s()));
     let (is_leaving, leaving) = watch::channel(false);
     let events = EventLog::default();
+    past.into_iter().for_each(|event| events.add(event));
     let handle = CoreHandle {
         inbox: inbox.clone(),
         events: events.clone(),
@@ -145,7 +148,7 @@ pub(crate) fn start(
         .name("core".into())
         .spawn(move || drop(ended.send(core.run(messages).err())))?;
     tokio::spawn(async move {
-        while let Some(event) = group_events.recv().await {
+        while let Some(event) = group_events.next().await {
             if inbox.send(Message::Group(event)).await.is_err() {
                 return;
             }
@@ -222,12 +225,9 @@ impl Core {
                     }
                     self.step(input)?;
                 }
-                Message::Opened(connection, executor, tenure, send) => {
+                Message::Opened(connection, executor, send) => {
                     self.connections.insert(connection, send);
-                    self.step(match tenure {
-                        Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
-                        None => Input::Joined { connection, executor },
-                    })?;
+                    self.step(Input::Joined { connection, executor })?;
                 }
                 Message::Group(event) => self.group_event(event)?,
                 Message::Submit(command, answer) => self.submit(command, answer),
@@ -494,10 +494,6 @@ impl Core {
     }
 
     fn submit(&mut self, command: Command, reply: Reply) {
-        if let Err(early) = self.controller.cluster().versions().permit(&command) {
-            let _ = reply.send(Err(early.into()));
-            return;
-        }
         let request = self.submissions.add(reply, self.about.clock.elapsed());
         let at = self.now().at;
         self.propose(Entry { at, request: Some(request), command });
@@ -523,8 +519,7 @@ impl Core {
         if std::mem::replace(&mut self.offered_first_cib, true) {
             return;
         }
-        let level = self.controller.cluster().versions().level();
-        if let Some(command) = first_cib::command(&self.about, level) {
+        if let Some(command) = first_cib::command(&self.about) {
             let at = self.now().at;
             self.propose(Entry { at, request: None, command });
         }
@@ -534,9 +529,9 @@ impl Core {
         if !self.snapshots.is_due(index, self.group.status().log_bytes) {
             return;
         }
-        let (cluster, began) = (self.controller.cluster(), thread_time());
-        let (state, level) = (cluster.freeze(), cluster.versions().level());
+        let began = thread_time();
+        let state = self.controller.cluster().freeze();
         self.snapshots.begin(index, thread_time().saturating_sub(began));
-        self.runtime.spawn(snapshots::offer(self.group.clone(), index, level, state));
+        self.runtime.spawn(snapshots::offer(self.group.clone(), index, state));
     }
 }

@@ -5,9 +5,9 @@ use lockstep_model::policy;
 
 use super::core::About;
 
-/// The command that gives a group of this level its first configuration. Without a file, or if the file cannot be used,
+/// The command that gives a group its first configuration. Without a file, or if the file cannot be used,
 /// there is none; the log says why.
-pub(super) fn command(about: &About, level: u16) -> Option<Command> {
+pub(super) fn command(about: &About) -> Option<Command> {
     let path = about.config.first_cib.as_ref()?;
     let read = std::fs::read(path).map_err(|error| error.to_string());
     let admitted = read.and_then(|bytes| {
@@ -19,7 +19,7 @@ pub(super) fn command(about: &About, level: u16) -> Option<Command> {
                 tracing::error!("the first configuration: {harm}");
             }
             tracing::info!(path = %path.display(), "giving the cluster its first configuration");
-            let cib = admitted.for_level(level).to_xml().into_bytes();
+            let cib = admitted.into_stored().to_xml().into_bytes();
             Some(Command::ReplaceConfig { expected: None, cib })
         }
         Err(error) => {

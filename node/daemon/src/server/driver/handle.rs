@@ -7,10 +7,8 @@ use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::Event;
-use lockstep_model::cluster::levels::versions::TooEarly;
 use lockstep_model::controller::{Departure, Input, Joined};
 use lockstep_model::orders::ConnectionId;
-use lockstep_model::orders::tenure::Tenure;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::Silence;
@@ -34,9 +32,6 @@ pub enum SubmitError {
     /// The command was applied, but changed nothing.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// Some controllers are too old to understand it.
-    #[error(transparent)]
-    TooEarly(#[from] TooEarly),
     /// The command was not added to the log.
     #[error("{0}")]
     NotProposed(String),
@@ -56,7 +51,7 @@ pub(crate) enum Message {
     Input(Input),
     Group(GroupEvent),
     /// An executor has connected; the last field takes messages for it.
-    Opened(ConnectionId, Joined, Option<Tenure>, mpsc::Sender<FromController>),
+    Opened(ConnectionId, Joined, mpsc::Sender<FromController>),
     Submit(Command, Reply),
     Ask(Box<dyn FnOnce(&View<'_>) + Send>),
     NotProposed(Entry, String),

@@ -16,7 +16,7 @@ use lockstep_consensus::runtime::{GroupStatus, Handle};
 use lockstep_consensus::tls::PublicKey;
 use lockstep_consensus::types::{MemberStep, Members, MembersChange, NodeId, Role};
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::levels::versions::Versions;
+use lockstep_model::cluster::versions::Versions;
 use lockstep_model::controller::votes::{self, Farewell, Promotion};
 use tokio::sync::watch;
 

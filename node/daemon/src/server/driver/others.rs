@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use lockstep_base::clock::{Clock, date_and_time};
 use lockstep_base::machine::free_space;
-use lockstep_model::cluster::levels::feature::Feature;
 
 use super::board::Findings;
 use super::handle::CoreHandle;
@@ -33,8 +32,7 @@ impl CoreHandle {
 
     /// What each controller that answers in time knows about itself, this one first.
     pub(crate) async fn facts(&self) -> Vec<OwnFacts> {
-        let level = self.ask(|view| view.cluster().versions().level()).await.unwrap_or(0);
-        let others = self.others.get().filter(|_| Feature::ControllersAsk.is_in(level));
+        let others = self.others.get();
         let silent = self.silent();
         let ids = self.group().members.ids().into_iter().filter(|id| !silent.contains(id));
         let answers: Vec<_> =

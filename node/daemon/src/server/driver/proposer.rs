@@ -224,7 +224,6 @@ impl Forwarder {
         let mut arrives = async |number, bytes| {
             let asked = PeerRequest::Padding(bytes).encode();
             link.send.send(ToController::Ask { number, asked }).await.ok()?;
-            // An older controller answers with an error.
             while !matches!(link.receive.recv().await?, FromController::Answered { number: n, .. } if n == number)
             {
             }
@@ -259,7 +258,7 @@ impl Forwarder {
     /// Whether the leader confirms, on the next connection, that a proposal was lost on its way.
     async fn withdraws(&self, leader: NodeId, withdrawal: Withdrawal) -> bool {
         let address = lock(&self.others).get(&leader).map(|other| other.address.clone());
-        // A controller that has announced links is new enough for this request.
+        // Only a controller that has announced links can be reached on another one.
         if address.is_none_or(|address| self.links().others.routes.to(&address).is_empty()) {
             return false;
         }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use lockstep_consensus::runtime::Handle;
-use lockstep_model::cluster::levels::feature::Feature;
 use lockstep_model::cluster::snapshot::Frozen;
 
 /// Number of entries after which a snapshot of a small cluster is made.
@@ -50,12 +49,10 @@ impl Schedule {
     }
 }
 
-/// Encodes a snapshot, compressed if all members of a group of this level can read that, and lets it replace the log.
-pub(super) async fn offer(group: Handle, index: u64, level: u16, state: Frozen) {
-    let is_compressed = Feature::CompressesSnapshots.is_in(level);
-    let encode = move || if is_compressed { state.compress() } else { state.encode() };
+/// Encodes a snapshot, and lets it replace the log.
+pub(super) async fn offer(group: Handle, index: u64, state: Frozen) {
     // This only fails when the process ends.
-    let Ok(data) = tokio::task::spawn_blocking(encode).await else { return };
+    let Ok(data) = tokio::task::spawn_blocking(move || state.compress()).await else { return };
     let size = data.len();
     match group.offer_snapshot(index, data).await {
         Ok(()) => tracing::info!(index, size, "snapshot made"),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use lockstep_consensus::types::{Members, NodeId};
 use lockstep_model::cluster::command::VERSION;
-use lockstep_model::cluster::levels::versions::{Versions, is_level_held};
+use lockstep_model::cluster::versions::{Versions, is_level_held};
 
 use super::{CoreHandle, View};
 

@@ -52,8 +52,8 @@ pub(super) fn of(config: &Config, is_machine: bool) -> io::Result<Option<SelfFen
 /// Starts the queries that lead to [`SelfFencing::in_touch`], once they are needed.
 pub(super) struct Touch {
     start: Option<Box<dyn FnOnce() + Send>>,
-    /// The epoch, level and number of voters at which they were not needed.
-    unneeded_at: Option<(Epoch, u16, usize)>,
+    /// The epoch and number of voters at which they were not needed.
+    unneeded_at: Option<(Epoch, usize)>,
 }
 
 impl Touch {
@@ -62,7 +62,7 @@ impl Touch {
     }
 
     pub(super) fn start_if_needed(&mut self, fencing: &SelfFencing, cluster: &Cluster) {
-        let version = (cluster.epoch(), cluster.versions().level(), cluster.voter_count());
+        let version = (cluster.epoch(), cluster.voter_count());
         if self.start.is_none() || self.unneeded_at.replace(version) == Some(version) {
             return;
         }

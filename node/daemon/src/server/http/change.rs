@@ -6,9 +6,8 @@ use axum::body::Bytes;
 use axum::extract::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::command::{Command, TicketChange};
-use lockstep_model::cluster::levels::feature::Feature;
-use lockstep_model::cluster::{Refusal, attributes};
 use lockstep_model::controller::CONFIRMATION_MS;
 use lockstep_model::edit::is_true;
 use lockstep_model::operation::is_plain_stop;
@@ -76,18 +75,13 @@ pub(super) async fn attribute(
     let hold: HoldRequest = read(&body)?;
     if request.lifetime == LifetimeText::Reboot && hold != HoldRequest::default() {
         let held = Command::HoldAttribute {
-            node: request.node.clone(),
-            name: request.name.clone(),
-            value: request.value.clone(),
+            node: request.node,
+            name: request.name,
+            value: request.value,
             delay_ms: (!hold.private).then_some(hold.delay_ms),
         };
-        let level = guarded.core.ask(|view| view.cluster().versions().level());
-        // As long as one controller does not support this, the attribute is set like any other.
-        if level.await.is_some_and(|level| level >= held.since()) {
-            return apply(&guarded, held).await;
-        }
+        return apply(&guarded, held).await;
     }
-    check_id(&guarded.core, &request).await?;
     let command = Command::SetAttribute {
         node: request.node,
         name: request.name,
@@ -109,28 +103,6 @@ async fn check_not_held(core: &CoreHandle, request: &AttributeRequest) -> Result
         }
         None => Ok(()),
     }
-}
-
-/// Refuses an attribute for which older controllers would make an invalid id. That would block other changes.
-async fn check_id(core: &CoreHandle, request: &AttributeRequest) -> Result<(), ApiError> {
-    if request.lifetime == LifetimeText::Reboot || request.value.is_none() {
-        return Ok(());
-    }
-    let (node, name) = (request.node.clone(), request.name.clone());
-    let is_too_early = core.ask(move |view| {
-        let cluster = view.cluster();
-        !Feature::MakesValidIds.is_in(cluster.versions().level())
-            && attributes::needs_valid_ids(cluster.cib(), &node, &name)
-    });
-    if is_too_early.await != Some(true) {
-        return Ok(());
-    }
-    let text = format!(
-        "a permanent attribute cannot be called '{}' before every controller is upgraded",
-        request.name
-    );
-    let hint = "Nothing was changed. Choose another name, with letters, digits, '-' and '_' only.";
-    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
 
 /// Clears failures
@@ -267,7 +239,7 @@ pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
             | Refusal::NotRenamed { .. },
         ) => StatusCode::PRECONDITION_FAILED,
         SubmitError::Refused(Refusal::NotRenamedYet { .. }) => StatusCode::SERVICE_UNAVAILABLE,
-        SubmitError::Refused(_) | SubmitError::TooEarly(_) => StatusCode::UNPROCESSABLE_ENTITY,
+        SubmitError::Refused(_) => StatusCode::UNPROCESSABLE_ENTITY,
         SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
         SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,
     };

@@ -13,8 +13,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::{Command, Epoch};
-use lockstep_model::cluster::levels::feature::Feature;
-use lockstep_model::cluster::levels::versions::{HOLD, is_level_held};
+use lockstep_model::cluster::versions::{HOLD, is_level_held};
 use lockstep_model::cluster::{Refusal, as_patch, is_in_force, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
 use lockstep_model::support::{self, Missing};
@@ -85,9 +84,8 @@ async fn replaced(
             return Err(not_done(NotDone::Failed(refusal.into())));
         }
     }
-    let asked = core.ask(|view| (view.now().at, view.cluster().versions().level()));
-    let (now, level) = asked.await.ok_or_else(stopping)?;
-    check_message(expectation.message.as_deref(), level)?;
+    let now = core.ask(|view| view.now().at).await.ok_or_else(stopping)?;
+    check_message(expectation.message.as_deref())?;
     let mut admitted = admit(body, now).await?;
     if !expectation.force {
         refuse_new_harm(core, &admitted.harmful).await?;
@@ -95,11 +93,10 @@ async fn replaced(
     // They are about the whole configuration, and quote its values.
     let notes = std::mem::take(&mut admitted.notes).into_iter().filter(|_| !hides);
     let notes = notes.map(Into::into).collect();
-    let mut cib = admitted.for_level(level);
+    let mut cib = admitted.into_stored();
     if status::option(&cib, HOLD).is_none() {
         refuse_to_drop_hold(core).await?;
     }
-    refuse_unknown_strategy(&cib, level)?;
     // The cluster keeps its own status, so that of the given CIB need not be replicated.
     let root = cib.root();
     places::remove_children(&mut cib, root, "status");
@@ -110,7 +107,7 @@ async fn replaced(
     if !hides && let Some((epoch, index)) = in_force(core, expected, &cib).await {
         return Ok((ConfigAnswer { epoch: epoch.to_string(), index, notes }, None));
     }
-    let index = submit(guarded, expected, cib, level).await.map_err(not_done)?;
+    let index = submit(guarded, expected, cib).await.map_err(not_done)?;
     let epoch = core.ask(|view| view.cluster().epoch().to_string()).await.ok_or_else(stopping)?;
     // The change is in force, so the request has succeeded even without its message.
     if let Some(message) = expectation.message
@@ -121,17 +118,11 @@ async fn replaced(
     Ok((ConfigAnswer { epoch, index, notes }, Some(Changed(index))))
 }
 
-pub(super) fn check_message(message: Option<&str>, level: u16) -> Result<(), ApiError> {
-    let text = match message {
-        Some(message) if message.len() > MAX_MESSAGE => {
-            format!("the message is longer than {MAX_MESSAGE} bytes")
-        }
-        Some(_) if !Feature::KeepsMessages.is_in(level) => {
-            let needed = Feature::KeepsMessages.since();
-            format!("a message needs level {needed}, and the cluster is at level {level}")
-        }
-        _ => return Ok(()),
-    };
+pub(super) fn check_message(message: Option<&str>) -> Result<(), ApiError> {
+    if message.is_none_or(|message| message.len() <= MAX_MESSAGE) {
+        return Ok(());
+    }
+    let text = format!("the message is longer than {MAX_MESSAGE} bytes");
     let hint = "Nothing was changed. Try again without the message.";
     Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
 }
@@ -225,19 +216,6 @@ fn connections(cib: &Document) -> Vec<String> {
     connections.map(|it| it.id.clone()).collect()
 }
 
-/// A controller of an earlier version would ignore all capacities.
-fn refuse_unknown_strategy(cib: &Document, level: u16) -> Result<(), ApiError> {
-    if Feature::PlacesToFit.is_in(level) || !policy::strategy::is_fit(cib) {
-        return Ok(());
-    }
-    let text = format!(
-        "placement-strategy=fit needs level {}, and the cluster has {level}",
-        Feature::PlacesToFit.since()
-    );
-    let hint = "Nothing was changed. Upgrade all controllers, and end any hold on the level: see `lockstep cluster members`.";
-    Err(ApiError::from(problem(StatusCode::UNPROCESSABLE_ENTITY, text, Some(hint))))
-}
-
 /// The level never falls, so an older file or a revert must not end the hold on it by the way.
 async fn refuse_to_drop_hold(core: &CoreHandle) -> Result<(), ApiError> {
     if !core.ask(|view| is_level_held(view.cluster().cib())).await.ok_or_else(stopping)? {
@@ -252,17 +230,12 @@ async fn refuse_to_drop_hold(core: &CoreHandle) -> Result<(), ApiError> {
 }
 
 /// Replicates a patch if there is one that is shorter than the new configuration, and otherwise all of that.
-async fn submit(
-    guarded: &Guarded,
-    expected: Option<Epoch>,
-    cib: Document,
-    level: u16,
-) -> Result<u64, NotDone> {
+async fn submit(guarded: &Guarded, expected: Option<Epoch>, cib: Document) -> Result<u64, NotDone> {
     let stopping = || NotDone::Failed(SubmitError::Stopping);
     let present = guarded.core.ask(move |view| {
         let cluster = view.cluster();
         let is_expected = expected.is_none_or(|expected| expected == cluster.epoch());
-        (Feature::ReplicatesChanges.is_in(level) && is_expected).then(|| cluster.cib().clone())
+        is_expected.then(|| cluster.cib().clone())
     });
     let present = present.await.ok_or_else(stopping)?;
     let encode = move || (present.and_then(|present| as_patch(present, &cib)), cib.to_xml());

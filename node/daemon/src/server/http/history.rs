@@ -61,7 +61,7 @@ pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Numb
     });
     match found.await {
         Some(Some(plan)) => Json(plan).into_response(),
-        Some(None) => missing(transition),
+        Some(None) => NoInput::NotSaved(transition).answer(),
         None => stopping(),
     }
 }
@@ -72,12 +72,12 @@ pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Numb
 pub(super) async fn graph(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
     let found = core.ask(move |view| {
         let cluster = view.cluster();
-        let plan = cluster.history().record(transition)?;
-        Some((plan.joined(), progress(cluster, transition).to_vec()))
+        let plan = with_input(cluster, transition)?;
+        Ok((plan.joined(), progress(cluster, transition).to_vec()))
     });
     let (plan, progress) = match found.await {
-        Some(Some(found)) => found,
-        Some(None) => return missing(transition),
+        Some(Ok(found)) => found,
+        Some(Err(lack)) => return NoInput::answer(lack),
         None => return stopping(),
     };
     with_engine(move || {
@@ -107,14 +107,15 @@ pub(super) async fn changes(
     Number(transition): Number,
 ) -> Response {
     let found = core.ask(move |view| {
-        let history = view.cluster().history();
-        let previous = history.records().rfind(|plan| plan.head.transition < transition);
-        Some((previous.map(Record::joined), history.record(transition)?.joined()))
+        let is_earlier =
+            |plan: &&Record| plan.head.transition < transition && !plan.has_lost_input();
+        let previous = view.cluster().history().records().rfind(is_earlier);
+        Ok((previous.map(Record::joined), with_input(view.cluster(), transition)?.joined()))
     });
     let (before, after) = match found.await {
-        Some(Some((Some(before), after))) => (before, after),
-        Some(Some((None, _))) => return Json(Vec::<String>::new()).into_response(),
-        Some(None) => return missing(transition),
+        Some(Ok((Some(before), after))) => (before, after),
+        Some(Ok((None, _))) => return Json(Vec::<String>::new()).into_response(),
+        Some(Err(lack)) => return NoInput::answer(lack),
         None => return stopping(),
     };
     with_engine(move || {
@@ -129,22 +130,34 @@ pub(super) async fn changes(
     responses((status = 200, body = String, content_type = "application/xml")))]
 pub(super) async fn cib(State(core): State<CoreHandle>, Number(transition): Number) -> Response {
     let found = core.ask(move |view| {
-        let plan = view.cluster().history().record(transition);
-        plan.map(|plan| plan.input.joined().to_string())
+        with_input(view.cluster(), transition).map(|plan| plan.input.joined().to_string())
     });
     match found.await {
-        Some(Some(cib)) => xml(cib),
-        Some(None) => missing(transition),
+        Some(Ok(cib)) => xml(cib),
+        Some(Err(lack)) => lack.answer(),
         None => stopping(),
     }
 }
 
-pub(super) fn missing(transition: u64) -> Response {
-    problem(
-        StatusCode::NOT_FOUND,
-        format!("plan {transition} is not saved"),
-        Some("`lockstep history list` shows the saved plans"),
-    )
+/// Why the input of the plan with this number cannot be shown.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(crate) enum NoInput {
+    #[error("plan {0} is not saved")]
+    NotSaved(u64),
+    #[error("plan {0} is from before the upgrade from 0.1, which could not rebuild its input")]
+    Lost(u64),
+}
+
+impl NoInput {
+    pub(super) fn answer(self) -> Response {
+        let hint = "`lockstep history list` shows the saved plans";
+        problem(StatusCode::NOT_FOUND, self.to_string(), Some(hint))
+    }
+}
+
+pub(crate) fn with_input(cluster: &Cluster, transition: u64) -> Result<&Record, NoInput> {
+    let plan = cluster.history().record(transition).ok_or(NoInput::NotSaved(transition))?;
+    if plan.has_lost_input() { Err(NoInput::Lost(transition)) } else { Ok(plan) }
 }
 
 /// The progress of a plan's actions.
@@ -185,6 +198,7 @@ pub(crate) fn described(cluster: &Cluster, record: &Record, brief: bool) -> Save
         reason: plan.told_reason().to_owned(),
         digest: plan.digest.map(hex::encode),
         bytes: record.input.len(),
+        input_lost: record.has_lost_input(),
         state: state.to_owned(),
         abandoned: aborted.clone(),
         actions: progress.len(),

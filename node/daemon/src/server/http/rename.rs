@@ -11,7 +11,7 @@ use lockstep_base::clock::Clock;
 use lockstep_base::text::listed;
 use lockstep_model::checks::{NameTrial, TRIAL, TRIED};
 use lockstep_model::cluster::Refusal;
-use lockstep_model::cluster::command::{Command, Epoch, VERSION};
+use lockstep_model::cluster::command::{Command, Epoch};
 use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::edit::rename::Names;
@@ -47,7 +47,7 @@ pub(super) async fn rename(
     let all = Vec::from_iter(names.iter().flat_map(|(old, new)| [old.as_str(), new.as_str()]));
     // An empty name stands for a request without any.
     check(if all.is_empty() { &[""] } else { &all }, Some(&as_json(0, &names)))?;
-    check_message(message.as_deref(), VERSION)?;
+    check_message(message.as_deref())?;
     let expected = expected.as_deref().map(parse_epoch).transpose()?;
     let (core, until) = (&guarded.core, Instant::now() + PATIENCE);
     let done = loop {
@@ -100,7 +100,7 @@ async fn attempt(
     Ok(ConfigAnswer { epoch: epoch.unwrap_or_default(), index, notes: Vec::new() })
 }
 
-/// Succeeds if the agents on these nodes find their services under the new names. An older executor does not answer.
+/// Succeeds if the agents on these nodes find their services under the new names.
 async fn try_names(
     guarded: &Guarded,
     trial: &NameTrial,
@@ -126,8 +126,8 @@ async fn try_names(
             }),
             None => trial.names.keys().next().map(|old| {
                 let why = format!(
-                    "the executor of {node} has not tried the new name in time. It may be of an older version, or \
-                     the monitor is slow. A stopped resource needs no trial"
+                    "the executor of {node} has not tried the new name in time. The monitor may be slow. \
+                     A stopped resource needs no trial"
                 );
                 (old, why)
             }),

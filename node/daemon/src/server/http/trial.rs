@@ -155,13 +155,15 @@ pub(super) async fn explain(
     let asked = core.ask(move |view| {
         let cluster = view.cluster();
         match number {
-            None => Some(Input::Present(cluster.cib().clone(), view.time())),
-            Some(number) => cluster.history().record(number).map(|plan| Input::Past(plan.joined())),
+            None => Ok(Input::Present(cluster.cib().clone(), view.time())),
+            Some(number) => {
+                history::with_input(cluster, number).map(|plan| Input::Past(plan.joined()))
+            }
         }
     });
     let input = match asked.await {
-        Some(Some(input)) => input,
-        Some(None) => return history::missing(number.unwrap_or_default()),
+        Some(Ok(input)) => input,
+        Some(Err(lack)) => return history::NoInput::answer(lack),
         None => return stopping(),
     };
     with_engine(move || {

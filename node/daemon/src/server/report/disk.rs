@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use lockstep_consensus::log::{Identity, look};
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::Entry;
 use lockstep_model::policy::Engine;
 
 use crate::host::config::Config;
-use crate::server::http::described;
+use crate::server::http::{described, with_input};
+use crate::server::import;
 
 /// The state of a controller that does not answer.
 pub struct Left(Cluster);
@@ -25,22 +25,8 @@ impl Left {
         let identity = Identity { cluster_id: config.cluster.clone(), node_id: me.id };
         let folder = config.controller_dir();
         let known = look(&folder, &identity).map_err(|error| error.to_string())?;
-        let engine = Arc::new(Engine);
-        let snapshot = known.snapshot.filter(|snapshot| !snapshot.data.is_empty());
-        let mut cluster = match snapshot {
-            Some(snapshot) => Cluster::restore(&config.cluster, &snapshot.data, engine)
-                .map_err(|error| error.to_string())?,
-            None => Cluster::new(&config.cluster, config.controllers.len(), engine),
-        };
-        // Later entries may never have been committed.
-        let committed = known.entries.into_iter();
-        for entry in committed.take_while(|entry| entry.index <= known.hard_state.commit) {
-            // Changes of members and beginnings of terms are not commands.
-            if let Ok(command) = Entry::decode(&entry.payload) {
-                cluster.apply(entry.index, command);
-            }
-        }
-        Ok(Self(cluster))
+        let cluster = import::stored_state(&config.cluster, &known, Arc::new(Engine));
+        cluster.map(Self).map_err(|error| error.to_string())
     }
 
     /// The log index of this state.
@@ -63,8 +49,7 @@ impl Left {
                 serde_json::to_string(&plans).map_err(|error| error.to_string())
             }
             (_, Some(transition)) => {
-                let plan = self.0.history().record(transition);
-                let plan = plan.ok_or_else(|| format!("plan {transition} is no longer saved"))?;
+                let plan = with_input(&self.0, transition).map_err(|lack| lack.to_string())?;
                 Ok(plan.input.joined().to_string())
             }
             _ => Err(String::new()),

@@ -6,7 +6,6 @@ use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::status;
 use crate::edit;
@@ -56,11 +55,8 @@ impl Cib {
         })
     }
 
-    /// The remote nodes, according to the group's level. One whose connection was deleted counts until that has stopped.
+    /// The remote nodes. One whose connection was deleted counts until that has stopped.
     pub(in crate::cluster) fn remote_nodes_in_force(&self) -> BTreeMap<String, Reached> {
-        if !self.has(Feature::Connections) {
-            return BTreeMap::new();
-        }
         let deleted = status::with_deleted_connection(self);
         let deleted = deleted.map(|node| (node.to_owned(), Reached::Remote));
         deleted.chain(self.policy.remote_nodes(self)).collect()

@@ -21,7 +21,7 @@ impl Cib {
     pub(in crate::cluster) fn shows_activity(&self, node: &str) -> bool {
         let state = status::find_state(self, node).into_iter();
         let mut histories = state.flat_map(|state| status::histories(self, state));
-        histories.any(|(_, history)| may_run(self, history, self.level))
+        histories.any(|(_, history)| may_run(self, history))
     }
 
     /// The services whose latest operation on a node has failed without showing that they are stopped.
@@ -67,11 +67,10 @@ impl Cib {
 
     /// The resources that may run on a node, by their histories or marks.
     pub(in crate::cluster) fn open_histories(&self, node: &str) -> Vec<(String, AgentName)> {
-        let (cib, level) = (self, self.level);
+        let cib = self;
         let state = status::find_state(cib, node);
         let histories = state.into_iter().flat_map(|state| status::histories(cib, state));
-        let open =
-            histories.filter(|(_, it)| status::is_trace(cib, *it) || may_run(cib, *it, level));
+        let open = histories.filter(|(_, it)| status::is_trace(cib, *it) || may_run(cib, *it));
         let open =
             open.filter_map(|(name, it)| Some((name.to_owned(), status::agent_of(cib, it)?)));
         open.collect()
@@ -89,7 +88,7 @@ impl Cib {
 
     /// What may run of a service, by one of the histories in the present state.
     pub(in crate::cluster) fn presence_in(&self, history: ElementId) -> Presence {
-        Presence::of(self, history, self.level)
+        Presence::of(self, history)
     }
 
     pub(in crate::cluster) fn role_on(&self, node: &str, resource: &str) -> Role {
@@ -99,7 +98,7 @@ impl Cib {
     /// The same in a copy of the CIB.
     pub(in crate::cluster) fn role_in(&self, cib: &Document, node: &str, resource: &str) -> Role {
         let history = status::history_or_trace(cib, node, resource);
-        history.map_or(Role::Stopped, |it| Presence::of(cib, it, self.level).role())
+        history.map_or(Role::Stopped, |it| Presence::of(cib, it).role())
     }
 
     /// The resources on these nodes that may be running and wait for a probe, each with its node and its agent.
@@ -128,7 +127,7 @@ impl Cib {
         status::resource_history(self, node, resource)?;
         let has_failed = status::last_change_failed(self, node, resource);
         (!has_failed && self.role_on(node, resource) == Role::Stopped).then(|| {
-            erase_entries(&mut self.xml, node, resource, self.level);
+            erase_entries(&mut self.xml, node, resource);
             What::Cleaned { resource: resource.to_owned(), node: node.to_owned() }
         })
     }

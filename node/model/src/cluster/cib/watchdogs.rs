@@ -4,7 +4,6 @@ use lockstep_engine::parse::names;
 use lockstep_engine::value::boolean;
 
 use super::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::status::{self, attributes};
 use crate::edit;
 use crate::sbd::{self, Announcement};
@@ -33,15 +32,14 @@ impl Cib {
         status::option(self, HAVE_WATCHDOG).and_then(boolean) == Some(true)
     }
 
-    /// Whether a fence device with shared disks is configured, and all controllers support that.
+    /// Whether a fence device with shared disks is configured.
     pub(in crate::cluster) fn has_shared_disks(&self) -> bool {
         let cib = self;
         let mut all = edit::section(cib, "resources").into_iter().flat_map(|e| cib.subtree(e));
-        self.has(Feature::FencesThroughDisks)
-            && all.any(|e| {
-                cib.attr_by(e, names::CLASS) == Some("stonith")
-                    && cib.attr(e, "type").is_some_and(sbd::is_agent)
-            })
+        all.any(|e| {
+            cib.attr_by(e, names::CLASS) == Some("stonith")
+                && cib.attr(e, "type").is_some_and(sbd::is_agent)
+        })
     }
 
     /// What a node has announced about its disks since it last started.

@@ -22,7 +22,6 @@ impl Claims {
     /// Takes in a report of an executor. Returns whether it contradicts an order that already has its claim.
     pub(in crate::cluster) fn follow_report(
         &mut self,
-        cib: &Cib,
         plans: &Plans,
         nodes: &Nodes,
         node: &str,
@@ -32,7 +31,7 @@ impl Claims {
         let is_current = nodes.lives.get(node).is_some_and(|life| {
             life.phase.is_open() && (task == REMAINS || key.transition > life.joined_after)
         });
-        if !cib.has_claims() || !is_current {
+        if !is_current {
             return false;
         }
         if !report.repeated && report.interval_ms == 0 {
@@ -89,7 +88,7 @@ impl Claims {
         action: &GraphAction,
         outcome: &Outcome,
     ) {
-        let service = instance(action).filter(|_| cib.has_claims() && !is_on_connection(action));
+        let service = instance(action).filter(|_| !is_on_connection(action));
         let Some(service) = service else { return };
         let is_ignored = meta(action, "on_fail") == Some("ignore");
         match action.to_task() {
@@ -111,16 +110,12 @@ impl Claims {
     /// Takes in the greeting with which a tenure begins.
     pub(in crate::cluster) fn follow_new_tenure(
         &mut self,
-        cib: &Cib,
         plans: &Plans,
         nodes: &Nodes,
         node: &str,
         is_same_boot: bool,
         services: &Services,
     ) {
-        if !cib.has_claims() {
-            return;
-        }
         self.ledger.end_sending(node, plans.planned);
         self.clear_claims(plans, nodes, node, BEFORE_ALL_PLANS, |_| is_same_boot);
         for service in services.keys() {
@@ -140,7 +135,7 @@ impl Claims {
         node: &str,
         services: &Services,
     ) {
-        if cib.has_claims() && nodes.may_skip_probes(cib) {
+        if nodes.may_skip_probes(cib) {
             self.clear_claims(plans, nodes, node, BEFORE_ALL_PLANS, |service| {
                 services.contains_key(service)
             });
@@ -150,16 +145,13 @@ impl Claims {
     /// Takes in a sign-off, which has left the node in this phase.
     pub(in crate::cluster) fn follow_sign_off(
         &mut self,
-        cib: &Cib,
         plans: &Plans,
         nodes: &Nodes,
         node: &str,
         phase: &Phase,
     ) {
-        if cib.has_claims() {
-            self.ledger.end_sending(node, plans.planned);
-            self.follow_end_of_tenure(plans, nodes, node, BEFORE_ALL_PLANS, phase);
-        }
+        self.ledger.end_sending(node, plans.planned);
+        self.follow_end_of_tenure(plans, nodes, node, BEFORE_ALL_PLANS, phase);
     }
 
     /// Takes in a fencing, which has left the node in this phase. `report` is that of a fence device.
@@ -172,9 +164,6 @@ impl Claims {
         (target, report): (Target, Option<&str>),
         phase: &Phase,
     ) {
-        if !cib.has_claims() {
-            return;
-        }
         // A machine that has only lost its storage can still complete a migration.
         if self.ledger.is_sending(node)
             && !report.is_some_and(|it| may_outlive(cib, plans, node, it))
@@ -207,17 +196,10 @@ impl Claims {
     }
 
     /// Takes in services that may run on a node in any role, although the log does not say why.
-    pub(in crate::cluster) fn follow_unexplained(
-        &mut self,
-        cib: &Cib,
-        node: &str,
-        services: &Services,
-    ) {
-        if cib.has_claims() {
-            self.ledger.doubt_node(node);
-            for service in services.keys() {
-                self.ledger.raise(service, node, Role::ANY);
-            }
+    pub(in crate::cluster) fn follow_unexplained(&mut self, node: &str, services: &Services) {
+        self.ledger.doubt_node(node);
+        for service in services.keys() {
+            self.ledger.raise(service, node, Role::ANY);
         }
     }
 }

@@ -65,13 +65,8 @@ impl Migrations {
     }
 
     /// Takes over what a node's executor knows about migrations that the log has lost, or counts as ended.
-    pub(in crate::cluster) fn recall_arrivals(
-        &mut self,
-        cib: &Cib,
-        node: &str,
-        services: &Services,
-    ) {
-        let sent = services.iter().filter(|(_, it)| cib.has_claims() && it.is_on_its_way());
+    pub(in crate::cluster) fn recall_arrivals(&mut self, node: &str, services: &Services) {
+        let sent = services.iter().filter(|(_, it)| it.is_on_its_way());
         for (name, service) in sent {
             self.arrivals.insert((node.to_owned(), name.clone()), service.to_parameter());
         }

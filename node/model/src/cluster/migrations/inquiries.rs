@@ -25,7 +25,6 @@ use lockstep_engine::value::boolean;
 use super::marks::{self, mark_stay};
 use super::{Migrations, traces};
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
@@ -355,7 +354,7 @@ impl Migrations {
                 copy.remove(history);
             }
         }
-        let trial = cib.policy.plan(&copy, plans.planned, now, cib.level);
+        let trial = cib.policy.plan(&copy, plans.planned, now);
         let synapses = trial.into_iter().flat_map(|trial| trial.graph.synapses);
         for probe in synapses.map(|synapse| synapse.action).filter(is_probe) {
             let node = probe.node.as_ref().map(|node| node.name.clone());
@@ -385,9 +384,6 @@ fn finding_of(nodes: &Nodes, inquiry: &Inquiry, probes: &Probes) -> Option<Findi
 /// Whether failed probes may count on nodes that had no part in the doubt. That guards against a migration by hand, and
 /// costs the recovery from an ordinary crash. A node in maintenance would never stop the resource.
 fn may_insist(cib: &Cib, inquiry: &Inquiry, now: Timestamp) -> bool {
-    if !cib.has(Feature::SparesBystanders) {
-        return true;
-    }
     let is_managed = || {
         let state = lockstep_engine::Cluster::read(cib, now).ok()?.state;
         let mut unclear = state.nodes.enumerate().filter(|(_, it)| inquiry.overlooks(&it.name));

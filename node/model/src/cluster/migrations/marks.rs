@@ -185,7 +185,7 @@ fn would_migrate(
 ) -> bool {
     let mut copy = cib.xml.clone();
     remove(&mut copy, STAYS, node, name);
-    let trial = cib.policy.plan(&copy, plans.planned, now, cib.level);
+    let trial = cib.policy.plan(&copy, plans.planned, now);
     trial.iter().flat_map(|trial| &trial.graph.synapses).any(|synapse| {
         synapse.action.to_task() == Task::MigrateTo
             && resource(&synapse.action) == Some(name)

@@ -19,7 +19,6 @@ use lockstep_engine::task::Task;
 
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::plans::{Plans, action};
 use crate::cluster::status::{self, Entry, entries};
@@ -122,9 +121,7 @@ pub(in crate::cluster) fn forget_counterparts(
     node: &str,
     resource: &str,
 ) -> Vec<What> {
-    if cib.has(Feature::ForgetsEndedMigrations)
-        && let Some(first_half) = ended_migration_to(cib, node, resource)
-    {
+    if let Some(first_half) = ended_migration_to(cib, node, resource) {
         cib.xml.remove(first_half);
     }
     forget_targets(&mut cib.xml, node, resource)

@@ -8,7 +8,6 @@ use lockstep_engine::time::Timestamp;
 use super::Nodes;
 use crate::cluster::cib::Cib;
 use crate::cluster::cib::connections::Connection;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::policy::{Reached, guarded};
@@ -40,7 +39,7 @@ impl Nodes {
         let has_implied = !self.machines.is_empty() || tops.any(|it| cib.name(it) == "bundle");
         let read = || guarded(|| resolve(cib, Timestamp::utc(0)).ok()).flatten();
         let mut names = configured_primitives(cib);
-        if let Some((_, roster)) = (!cib.is_replayed() && has_implied).then(read).flatten() {
+        if let Some((_, roster)) = has_implied.then(read).flatten() {
             let primitives = roster.resources.iter().filter(|it| it.agent().is_some());
             names.extend(primitives.map(|it| it.config_id.to_string()));
         }
@@ -118,7 +117,6 @@ impl Nodes {
 /// The plan that has started a connection on a host. A probe up to that plan does not make it stale: the engine may
 /// choose another host than that of the machine, and has to if the machine runs on a remote node.
 fn start_of_connection(cib: &Cib, host: &str, guest: &str) -> Option<u64> {
-    let history = status::resource_history(cib, host, guest)
-        .filter(|_| cib.has(Feature::KeepsNestedGuests))?;
+    let history = status::resource_history(cib, host, guest)?;
     status::entries(cib, history).find(|entry| entry.task() == "start")?.transition()
 }

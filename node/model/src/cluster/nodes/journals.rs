@@ -19,7 +19,7 @@ use crate::orders::{REMAINS, Report, ResultCode};
 /// No journal makes the log skip to a higher number of a plan or a report.
 pub(in crate::cluster) const MAX_SKIP: u64 = 1 << 30;
 
-/// From level 6 on: for each node, the sequence number of the latest report that may have added a service.
+/// For each node, the sequence number of the latest report that may have added a service.
 pub(in crate::cluster) type LatestServices = BTreeMap<String, u64>;
 
 impl Nodes {

@@ -9,11 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use bincode::{Decode, Encode};
 
 use super::Nodes;
-use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::orders::OrderKey;
 
-/// From level 7 on: what says whether the log is old, and which absences are no longer trusted.
+/// What says whether the log is old, and which absences are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::cluster) struct LogAge {
     /// Whether a controller has gone on by force since the last plan.
@@ -94,13 +92,11 @@ impl Nodes {
     }
 
     /// Records that a node has joined, or is known to be off.
-    pub(in crate::cluster) fn sight(&mut self, cib: &Cib, node: &str, sighting: Sighting) {
-        if cib.has(Feature::DoubtsOldLogs) {
-            self.log_age.trust(node);
-            // A restart of its executor does not undo the boot.
-            if !self.log_age.has_booted(node) {
-                self.log_age.sightings.insert(node.to_owned(), sighting);
-            }
+    pub(in crate::cluster) fn sight(&mut self, node: &str, sighting: Sighting) {
+        self.log_age.trust(node);
+        // A restart of its executor does not undo the boot.
+        if !self.log_age.has_booted(node) {
+            self.log_age.sightings.insert(node.to_owned(), sighting);
         }
     }
 }

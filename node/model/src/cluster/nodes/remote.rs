@@ -11,7 +11,6 @@
 
 use super::Nodes;
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes};
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
@@ -31,8 +30,7 @@ impl Nodes {
     /// Whether a node has last joined as a remote node or guest, and is none any more. It is not a member until it joins
     /// again.
     pub(in crate::cluster) fn was_remote(&self, cib: &Cib, node: &str) -> bool {
-        cib.has(Feature::ForgetsFormerGuests)
-            && !self.is_remote(node)
+        !self.is_remote(node)
             && status::is_remote_state(cib, node)
             && status::listed(cib, node).is_none()
     }

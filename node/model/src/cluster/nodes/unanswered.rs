@@ -6,11 +6,8 @@
 
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
-use lockstep_engine::time::Timestamp;
 
-use super::failing::threshold_for_moves;
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::policy::guarded;
 use crate::cluster::status::failures::{self, TOP_UP};
 use crate::cluster::status::{self, attributes};
 use crate::orders::Outcome;
@@ -57,27 +54,6 @@ pub(in crate::cluster) fn forget_answered(cib: &mut Cib, places: &[Unanswered]) 
             place.top_up(&mut cib.xml, None);
         }
     }
-}
-
-/// At level 6: keeps the resources off as many of these places as all services can do without.
-pub(in crate::cluster) fn avoid_unanswered(cib: &mut Cib, places: &[Unanswered], now: Timestamp) {
-    if places.is_empty() {
-        return;
-    }
-    let possible = cib.prospects(now);
-    for place in places {
-        let real = failures::total(cib, &place.node, &place.resource);
-        let threshold = threshold(cib, &place.resource, now).filter(|_| real > 0);
-        place.top_up(&mut cib.xml, threshold.map(|it| it.saturating_sub(real)));
-        if !cib.prospects(now).are_as_good_as(&possible) {
-            place.top_up(&mut cib.xml, Some(0));
-        }
-    }
-}
-
-fn threshold(cib: &Cib, name: &str, now: Timestamp) -> Option<u64> {
-    let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten()?;
-    threshold_for_moves(&read.state, read.state.resources.iter().find(|it| it.id == name)?)
 }
 
 impl Unanswered {

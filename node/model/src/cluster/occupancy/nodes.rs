@@ -1,7 +1,5 @@
 //! Whether anything may run on a node, and what follows for its name.
 
-use std::borrow::Cow;
-
 use lockstep_engine::value::boolean;
 
 use super::Occupancy;
@@ -13,12 +11,8 @@ use crate::orders::tenure::Tenant;
 
 impl<'c> Occupancy<'c> {
     /// The life of a node; `None` if it has never joined.
-    pub(in crate::cluster) fn life(self, node: &str) -> Option<Cow<'c, Life>> {
-        if self.cib.is_replayed() {
-            self.derive_life(node).map(Cow::Owned)
-        } else {
-            self.nodes.lives.get(node).map(Cow::Borrowed)
-        }
+    fn life(self, node: &str) -> Option<&'c Life> {
+        self.nodes.lives.get(node)
     }
 
     /// Whether a service may be running on a node.
@@ -59,12 +53,7 @@ impl<'c> Occupancy<'c> {
         tenant: Tenant,
         has_services: bool,
     ) -> Option<life::Refusal> {
-        let life = self.life(node);
-        let refusal = life::next(life.as_deref(), &self.hello(node, tenant, has_services)).err()?;
-        // Replayed levels take each process with the node's journal for the node.
-        let is_other = life.is_some_and(|life| life.tenant.journal != tenant.journal);
-        (!self.cib.is_replayed() || is_other || refusal != life::Refusal::NameIsTaken)
-            .then_some(refusal)
+        life::next(self.life(node), &self.hello(node, tenant, has_services)).err()
     }
 
     pub(in crate::cluster) fn hello(self, node: &str, tenant: Tenant, has_services: bool) -> Event {
@@ -75,9 +64,6 @@ impl<'c> Occupancy<'c> {
 
     /// Whether a node stays in the configuration even if a new one lacks it, because a service may be running there.
     pub(in crate::cluster) fn has_to_stay(self, node: &str) -> bool {
-        if self.cib.is_replayed() {
-            return self.is_online_or_expected(node);
-        }
         self.nodes.lives.get(node).is_some_and(|life| {
             life.phase == Phase::Up
                 || (self.may_run_services(node)

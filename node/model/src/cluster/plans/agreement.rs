@@ -1,8 +1,8 @@
 //! Compares the graphs that the controllers computed.
 //!
 //! Every controller reports the digest of each graph. The majority's digest is right, and a
-//! controller with another one has diverged: because of a bug, bad memory, or an engine that was
-//! changed without a level of its own ([`crate::cluster::levels::versions`]). It cannot lead until it has been
+//! controller with another one has diverged: because of a bug, bad memory, or a program that
+//! decides differently. It cannot lead until it has been
 //! restarted and agrees again.
 
 use std::collections::BTreeMap;

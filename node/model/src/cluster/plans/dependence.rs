@@ -1,7 +1,7 @@
 //! Finds the actions of a plan that depend on actions of earlier plans.
 //!
 //! The engine has planned without the results of those, so this part of its plan is withheld. Decision 18 lists the
-//! rules, and says why they are enough. They depend on the level: all controllers have to withhold the same actions.
+//! rules, and says why they are enough. All controllers have to withhold the same actions.
 
 pub(super) mod notifications;
 pub(in crate::cluster) mod relations;
@@ -33,7 +33,6 @@ const ROOM_IS_MADE: &str = "load_stopped_";
 pub(in crate::cluster) struct Input<'a> {
     pub(in crate::cluster) cib: &'a Document,
     pub(in crate::cluster) now: Timestamp,
-    pub(in crate::cluster) level: u16,
     pub(in crate::cluster) policy: &'a dyn Policy,
 }
 

@@ -2,7 +2,7 @@
 //!
 //! With them, any controller can explain what happened by running the engine again. Their number
 //! and size are limited, but the two latest are always kept, because the state itself is rebuilt
-//! from them. From level 6 on, plans that explain nothing are dropped first, so routine does not push an outage out.
+//! from them. Plans that explain nothing are dropped first, so routine does not push an outage out.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
@@ -68,6 +68,12 @@ impl Record {
     /// The plan with its input. Unlike [`History::find`], this leaves no copy of the input behind.
     pub fn joined(&self) -> SavedPlan {
         SavedPlan { cib: self.input.joined(), ..self.head.clone() }
+    }
+
+    /// Whether only the plan's number, time and digest are known, because an [import](crate::cluster::import) could not
+    /// rebuild its input.
+    pub fn has_lost_input(&self) -> bool {
+        self.input.is_empty()
     }
 
     fn whole(&self) -> &SavedPlan {
@@ -154,6 +160,16 @@ impl History {
         }
     }
 
+    /// Drops the inputs of these plans, and gives them these digests.
+    pub(in crate::cluster) fn lose_inputs(&mut self, digests: &BTreeMap<u64, Option<Digest>>) {
+        for plan in &mut self.plans {
+            if let Some(&digest) = digests.get(&plan.head.transition) {
+                self.bytes -= plan.input.len() as u64;
+                *plan = SavedPlan { digest, ..plan.head.clone() }.into();
+            }
+        }
+    }
+
     /// Number of the oldest saved transition; 0 if there is none.
     pub fn oldest(&self) -> u64 {
         self.plans.front().map_or(0, |plan| plan.head.transition)
@@ -219,9 +235,9 @@ impl Endings {
         self.all = self.all.split_off(&oldest);
     }
 
-    /// Deletes the records of plans that are no longer saved.
+    /// Deletes the records of plans whose inputs are no longer saved.
     pub(in crate::cluster) fn keep_saved(&mut self, history: &History) {
-        self.all.retain(|number, _| history.record(*number).is_some());
+        self.all.retain(|number, _| history.record(*number).is_some_and(|it| !it.has_lost_input()));
     }
 
     /// Whether neither a plan nor its neighbours have actions. The plans around an outage show the states before and

@@ -62,15 +62,8 @@ pub struct ActionResult {
 /// The engine as seen by the replicated state. The result of every method depends only on its
 /// arguments.
 pub trait Policy: Send + Sync {
-    /// Plans for this CIB at this time, following the rules of the group's level
-    /// ([`crate::cluster::levels::versions`]). An error names a place in the CIB.
-    fn plan(
-        &self,
-        cib: &Document,
-        transition: u64,
-        now: Timestamp,
-        level: u16,
-    ) -> Result<Planned, String>;
+    /// Plans for this CIB at this time. An error names a place in the CIB.
+    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String>;
 
     /// Writes an action's history entry into the status.
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult);

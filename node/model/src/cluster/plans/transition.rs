@@ -26,7 +26,6 @@ use super::carried::Carried;
 use super::dependence::{self, Input};
 use super::policy::{Digest, Planned};
 use super::urgency;
-use crate::cluster::levels::feature::Feature;
 
 /// The progress of a synapse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
@@ -56,8 +55,6 @@ pub struct Transition {
     pub aborted: Option<String>,
     /// Synapses that were ready when it was aborted.
     ready_at_abort: BTreeSet<u32>,
-    /// Whether it completes what it began after an abort; groups below level 3 drop everything.
-    ends_what_it_began: bool,
     progress: Vec<Progress>,
     /// Number of incomplete inputs of each synapse.
     unmet: Vec<u32>,
@@ -125,7 +122,6 @@ impl Transition {
             digest,
             aborted: None,
             ready_at_abort: BTreeSet::new(),
-            ends_what_it_began: true,
             progress: vec![Progress::Waiting; count],
             ready,
             unmet,
@@ -134,13 +130,6 @@ impl Transition {
             overtaking,
             graph,
         }
-    }
-
-    /// The same, for a group of that level.
-    #[must_use]
-    pub fn at_level(mut self, level: u16) -> Self {
-        self.ends_what_it_began = Feature::EndsWhatItBegan.is_in(level);
-        self
     }
 
     /// The synapse of an action number.
@@ -214,11 +203,9 @@ impl Transition {
     }
 
     fn all_due(&self) -> &BTreeSet<u32> {
-        static NONE: BTreeSet<u32> = BTreeSet::new();
         match self.aborted {
             None => self.ready.all(),
-            Some(_) if self.ends_what_it_began => self.ready.lasting(),
-            Some(_) => &NONE,
+            Some(_) => self.ready.lasting(),
         }
     }
 
@@ -231,8 +218,7 @@ impl Transition {
     pub fn candidates(&self) -> Candidates<'_> {
         match self.aborted {
             None => self.ready.by_node(),
-            Some(_) if self.ends_what_it_began => self.ready.after_abort(),
-            Some(_) => Candidates::default(),
+            Some(_) => self.ready.after_abort(),
         }
     }
 
@@ -305,9 +291,6 @@ impl Transition {
 
     /// Fails everything that waits for a disconnected node, except what follows a failure anyway.
     pub fn lose(&mut self, node: &str) {
-        if !self.ends_what_it_began {
-            return;
-        }
         let is_there = |action: &GraphAction| {
             // Other nodes fence it.
             is_on(action, node)

@@ -4,7 +4,7 @@
 //! until it has stopped, and deleting a constraint does not free a service that is half started. So a running action
 //! keeps the relations that its service has had since the last completed plan before it.
 //!
-//! Only the leader holds these actions back, so this belongs to no level.
+//! Only the leader holds these actions back.
 
 use std::collections::BTreeMap;
 

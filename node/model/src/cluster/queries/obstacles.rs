@@ -6,7 +6,6 @@ use lockstep_engine::task::Task;
 use crate::cluster::Cluster;
 use crate::cluster::claims::request_of;
 use crate::cluster::ledger::Rival;
-use crate::cluster::levels::rivals::FailedProbes;
 use crate::cluster::status::Presence;
 
 /// Each names its node.
@@ -20,25 +19,11 @@ pub(crate) enum Obstacle<'c> {
 
 impl Cluster {
     pub(crate) fn obstacle_to(&self, action: &GraphAction) -> Option<Obstacle<'_>> {
-        self.obstacle_if(FailedProbes::ProveNothing, action)
-    }
-
-    fn obstacle_if(
-        &self,
-        failed_probes: FailedProbes,
-        action: &GraphAction,
-    ) -> Option<Obstacle<'_>> {
         let fenced_end = self
             .migrations
             .sender_against(action)
             .or_else(|| self.occupancy().receiver_against(action));
-        let rival = || {
-            if self.cib.has_claims() {
-                self.claim_against(self.plans.transition.as_ref()?.synapse_of(action.id)?)
-            } else {
-                self.rival_of(action, failed_probes)
-            }
-        };
+        let rival = || self.claim_against(self.plans.transition.as_ref()?.synapse_of(action.id)?);
         fenced_end.map(Obstacle::Migration).or_else(|| rival().map(Obstacle::Rival))
     }
 
@@ -47,7 +32,7 @@ impl Cluster {
     pub(in crate::cluster) fn waits_for_node(&self, action: &GraphAction) -> bool {
         self.occupancy().connects_in_vain(action)
             || self.occupancy().abandons_services(action)
-            || self.obstacle_if(FailedProbes::LowerRoles, action).is_some()
+            || self.obstacle_to(action).is_some()
     }
 
     /// The node whose claim keeps a due action from getting its own.

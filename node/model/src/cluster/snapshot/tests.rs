@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::cluster::Refusal;
-use crate::cluster::command::{self, Command, TicketChange};
+use crate::cluster::command::{Command, TicketChange};
 use crate::cluster::testing::{Rig, Scripted, graph, step};
 
 #[test]
@@ -16,10 +16,10 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
     assert!(matches!(restore("other", &good), Some(SnapshotError::OfAnother(_))));
     for (layout, expected) in [
         (
-            10,
-            "the snapshot has layout 10, and this version only knows layouts up to 9: upgrade this controller and start it again",
+            12,
+            "the snapshot has layout 12, and this version only knows layouts up to 11: upgrade this controller and start it again",
         ),
-        (3, "the snapshot cannot be read: no release has written layout 3"),
+        (9, "the snapshot cannot be read: layout 9 is unexpected"),
     ] {
         let mut other = good.clone();
         other[0] = layout;
@@ -60,34 +60,6 @@ fn whatever_agents_and_operators_say_the_state_can_be_saved_and_taken_up_again()
 }
 
 #[test]
-fn snapshots_in_all_layouts_of_releases_are_read() {
-    let policy = Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]);
-    let mut rig = Rig::ready(&policy);
-    rig.plan();
-    let good = rig.cluster().snapshot();
-    let (_, earlier, additions, of_level_6, ledger): Newest = codec::decode(&good[2..]).unwrap();
-    let (earlier, additions) = (codec::encode(&earlier).len(), codec::encode(&additions).len());
-    let ledger = codec::encode(&ledger).len();
-    let lives = codec::encode(&of_level_6).len() + ledger;
-    let cuts = [
-        (OLDEST, earlier + additions + lives),
-        (5, additions + lives),
-        (7, lives),
-        (8, ledger),
-        (NEWEST, 0),
-    ];
-    for (layout, later) in cuts {
-        let mut older = good[..good.len() - later].to_vec();
-        older[..2].copy_from_slice(&layout.to_le_bytes());
-        let restored = Cluster::restore("test", &older, policy.clone()).unwrap();
-        assert_eq!(restored.index(), rig.cluster().index());
-        assert_eq!(restored.cib().to_xml(), rig.cluster().cib().to_xml());
-        let digest = |cluster: &Cluster| cluster.transition().unwrap().digest;
-        assert_eq!(digest(&restored), digest(rig.cluster()));
-    }
-}
-
-#[test]
 fn a_compressed_snapshot_restores_the_same_state_unless_it_is_damaged() {
     let policy = Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]);
     let mut rig = Rig::ready(&policy);
@@ -105,18 +77,4 @@ fn a_compressed_snapshot_restores_the_same_state_unless_it_is_damaged() {
     for damaged in [&small[..small.len() / 2], &flipped, &compress(&small)] {
         assert!(matches!(restore(damaged), Err(SnapshotError::Malformed(_))));
     }
-}
-
-#[test]
-fn the_newest_level_writes_the_newest_layout() {
-    assert_eq!(Versions::founded_at(command::VERSION).layout(), NEWEST);
-}
-
-#[test]
-fn a_group_of_level_4_writes_nothing_that_its_release_cannot_read() {
-    let cluster = Cluster::new("test", 3, Scripted::new(Vec::new())).founded_at(4);
-    let saved = cluster.snapshot();
-    assert_eq!(saved[..2], 5_u16.to_le_bytes());
-    let (snapshot, earlier): (Snapshot, Earlier) = codec::decode(&saved[2..]).unwrap();
-    assert!(codec::encode(&(snapshot, earlier)) == saved[2..], "nothing follows");
 }

@@ -27,31 +27,8 @@ const NO_REQUEST: &str = "0";
 /// The element with the transient attributes that a node had when it was lost. They affect no decision.
 const BEFORE_LOSS: &str = "attributes_before_loss";
 
-/// How the ids of new attributes are made.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::cluster) enum Ids {
-    /// The schema accepts them, whatever the name is.
-    Valid,
-    /// Only `#` is replaced. That is enough for the status, which no schema checks.
-    Unchecked,
-}
-
-impl Ids {
-    fn of_permanent_set(self, node_id: &str) -> String {
-        let id = format!("nodes-{node_id}");
-        match self {
-            Self::Valid => as_id(&id),
-            Self::Unchecked => id,
-        }
-    }
-
-    fn of_pair(self, cib: &Document, set: &str, name: &str) -> String {
-        match self {
-            Self::Valid => new_id(cib, &format!("{set}-{name}")),
-            Self::Unchecked => format!("{set}-{}", name.replace('#', ".")),
-        }
-    }
-}
+/// The mark of that element for [`keep_for_return`].
+const UNTIL_BOOT: &str = "until-boot";
 
 /// The time at which a node was asked to shut down, in seconds since the epoch.
 pub fn shutdown_asked(cib: &Document, node: &str) -> Option<i64> {
@@ -112,6 +89,24 @@ pub(in crate::cluster) fn put_aside(cib: &mut Document, node: &str) {
     for (name, value) in pairs {
         set_aside(cib, node, &name, &value);
     }
+}
+
+/// Sets attributes aside that also apply in the node's next tenure, unless it boots first.
+pub(in crate::cluster) fn keep_for_return(
+    cib: &mut Document,
+    node: &str,
+    pairs: &[(String, String)],
+) {
+    pairs.iter().for_each(|(name, value)| set_aside(cib, node, name, value));
+    if let Some(aside) = find_state(cib, node).and_then(|state| cib.child(state, BEFORE_LOSS)) {
+        cib.set_attr(aside, UNTIL_BOOT, "true");
+    }
+}
+
+/// Whether a node has attributes that were [kept for its return](keep_for_return).
+pub(in crate::cluster) fn are_kept_for_return(cib: &Document, node: &str) -> bool {
+    let aside = find_state(cib, node).and_then(|state| cib.child(state, BEFORE_LOSS));
+    aside.is_some_and(|aside| cib.attr(aside, UNTIL_BOOT).is_some())
 }
 
 fn set_aside(cib: &mut Document, node: &str, name: &str, value: &str) {
@@ -181,32 +176,12 @@ pub fn set_transient(cib: &mut Document, node: &str, name: &str, value: Option<&
     let id = cib.id(state).unwrap_or_default().to_owned();
     let attributes = child_or_new(cib, state, "transient_attributes");
     cib.set_attr(attributes, "id", &id);
-    set_pair(cib, attributes, &format!("status-{id}"), name, value, Ids::Unchecked);
+    set_pair(cib, attributes, &format!("status-{id}"), name, value, unchecked_id);
     true
 }
 
 /// Sets or removes a permanent attribute. Returns whether anything changed.
 pub fn set_permanent(cib: &mut Document, node: &str, name: &str, value: Option<&str>) -> bool {
-    set_permanent_with(cib, node, name, value, Ids::Valid)
-}
-
-/// Whether setting a permanent attribute would make the configuration invalid in a group without
-/// [`Feature::MakesValidIds`](crate::cluster::levels::feature::Feature::MakesValidIds).
-pub fn needs_valid_ids(cib: &Document, node: &str, name: &str) -> bool {
-    let Some(node_id) = node_id(cib, node).filter(|_| permanent(cib, node, name).is_none()) else {
-        return false;
-    };
-    let id = |ids: Ids| ids.of_pair(cib, &ids.of_permanent_set(&node_id), name);
-    id(Ids::Unchecked) != id(Ids::Valid)
-}
-
-pub(in crate::cluster) fn set_permanent_with(
-    cib: &mut Document,
-    node: &str,
-    name: &str,
-    value: Option<&str>,
-    ids: Ids,
-) -> bool {
     let Some(id) = node_id(cib, node) else {
         return false;
     };
@@ -228,10 +203,15 @@ pub(in crate::cluster) fn set_permanent_with(
             true
         }
         (None, value) => {
-            set_pair(cib, element, &ids.of_permanent_set(&id), name, value, ids);
+            set_pair(cib, element, &as_id(&format!("nodes-{id}")), name, value, new_id);
             true
         }
     }
+}
+
+/// Only replaces `#`. That is enough for the status, which no schema checks.
+fn unchecked_id(_: &Document, wanted: &str) -> String {
+    wanted.replace('#', ".")
 }
 
 fn set_pair(
@@ -240,7 +220,7 @@ fn set_pair(
     set: &str,
     name: &str,
     value: Option<&str>,
-    ids: Ids,
+    make_id: fn(&Document, &str) -> String,
 ) {
     let attributes = child_with_or_new(cib, parent, "instance_attributes", ("id", set));
     match (nvpairs::find(cib, attributes, name), value) {
@@ -248,7 +228,7 @@ fn set_pair(
         (Some(pair), None) => cib.remove(pair),
         (None, None) => {}
         (None, Some(value)) => {
-            let id = ids.of_pair(cib, set, name);
+            let id = make_id(cib, &format!("{set}-{name}"));
             nvpairs::add_pair(cib, attributes, &id, name, value);
         }
     }

@@ -16,7 +16,7 @@ pub(crate) struct FencingRequest<'c> {
     pub(crate) action: Option<&'c str>,
     /// Number of attempts that failed.
     pub(crate) failures: u32,
-    /// From level 7 on: the latest plan from before the request.
+    /// The latest plan from before the request.
     pub(crate) after_plan: Option<u64>,
 }
 

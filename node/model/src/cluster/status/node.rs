@@ -174,7 +174,7 @@ pub(in crate::cluster) fn forget_node(cib: &mut Document, name: &str) {
     }
 }
 
-/// Marks a node as gone, like the first release. If it did not leave in order, it is still
+/// Marks a node as gone. If it did not leave in order, it is still
 /// expected, and the engine will fence it. Otherwise its history is deleted.
 pub fn node_left(cib: &mut Document, id: &str, name: &str, clean: bool) {
     node_is_gone(cib, id, name, clean);
@@ -184,8 +184,7 @@ pub fn node_left(cib: &mut Document, id: &str, name: &str, clean: bool) {
     }
 }
 
-/// Shows that a fenced node is not a member. The engine says so in words, which [`is_member`] cannot read without changing
-/// the plans of released levels.
+/// Shows that a fenced node is not a member. The engine says so in words, which [`is_member`] cannot read.
 pub(in crate::cluster) fn end_membership(cib: &mut Document, name: &str) {
     if let Some(state) = find_state(cib, name) {
         cib.set_attr(state, "in_ccm", "0");

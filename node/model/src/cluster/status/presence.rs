@@ -8,7 +8,6 @@ use lockstep_engine::parse::{Document, ElementId};
 use super::history::{
     Entry, entries, final_failure, forget_resource, is_trace, leave_trace, resource_history,
 };
-use crate::cluster::levels::feature::Feature;
 use crate::orders::ResultCode;
 
 /// The attribute of a history whose instance may have been promoted when its latest stop failed.
@@ -53,12 +52,12 @@ pub(in crate::cluster) struct FailedStop {
 }
 
 impl Presence {
-    /// Reads a history, as a group of this level understands it.
-    pub(in crate::cluster) fn of(cib: &Document, history: ElementId, level: u16) -> Self {
+    /// Reads a history.
+    pub(in crate::cluster) fn of(cib: &Document, history: ElementId) -> Self {
         if is_trace(cib, history) {
             return Self::Unprobed;
         }
-        let role = role_in(cib, history, level);
+        let role = role_in(cib, history);
         let Some(failure) = final_failure(cib, history) else {
             return if role == Role::Stopped { Self::Stopped } else { Self::Running(role) };
         };
@@ -115,14 +114,6 @@ impl Presence {
     pub(in crate::cluster) fn has_failed_probe(self) -> bool {
         matches!(self, Self::Failed { task: FailedTask::Monitor, is_recurring: false, .. })
     }
-
-    /// Whether only probes and monitors tell the role, and the latest one has failed to find it out.
-    pub(in crate::cluster) fn has_failed_to_look(self) -> bool {
-        matches!(
-            self,
-            Self::Failed { role: Role::Stopped, task: FailedTask::Monitor, says_absent: false, .. }
-        )
-    }
 }
 
 impl FailedStop {
@@ -145,46 +136,39 @@ impl FailedStop {
 }
 
 /// The role in which the results of a history leave a service, one after the other.
-pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId, level: u16) -> Role {
+pub(in crate::cluster) fn role_in(cib: &Document, history: ElementId) -> Role {
     let mut entries: Vec<_> = entries(cib, history).collect();
     entries.sort_by_key(|entry| entry.call().unwrap_or(0));
-    let meaning = |entry: &Entry<'_>| Some(Feature::meaning(ResultCode(entry.code()?), level).0);
+    let meaning = |entry: &Entry<'_>| Some(ResultCode(entry.code()?).effective().0);
     entries.into_iter().fold(Role::Stopped, |role, entry| match (entry.task(), meaning(&entry)) {
         ("start" | "migrate_from" | "demote" | "monitor", Some(0)) => Role::Started,
         ("promote", Some(0)) | ("monitor", Some(8)) => Role::Promoted,
         ("stop" | "migrate_to", Some(0)) | ("monitor", Some(7)) => Role::Stopped,
         // Such a failure replaces the entry of the start, and may have left the instance promoted.
-        ("promote" | "demote", Some(code)) if code != 7 && Feature::HasLives.is_in(level) => {
-            Role::Promoted
-        }
+        ("promote" | "demote", Some(code)) if code != 7 => Role::Promoted,
         _ => role,
     })
 }
 
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
-pub(in crate::cluster) fn erase_entries(
-    cib: &mut Document,
-    node: &str,
-    resource: &str,
-    level: u16,
-) {
+pub(in crate::cluster) fn erase_entries(cib: &mut Document, node: &str, resource: &str) {
     let Some(history) = resource_history(cib, node, resource) else {
         return;
     };
-    if !may_run(cib, history, level) {
+    if !may_run(cib, history) {
         return forget_resource(cib, node, resource);
     }
     leave_trace(cib, history);
 }
 
 /// Whether the last known state of a resource is anything but stopped.
-pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId, level: u16) -> bool {
+pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId) -> bool {
     let entries = entries(cib, history);
     let last = entries.max_by_key(|entry| entry.call().unwrap_or(i64::MAX));
     last.is_some_and(|last| {
         let has_stopped = last.task() == "stop" && last.code() == Some(0);
         // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
-        let is_in_doubt = last.interval_ms() != Some(0) && Feature::DoubtsMonitors.is_in(level);
+        let is_in_doubt = last.interval_ms() != Some(0);
         !has_stopped && (last.code() != Some(7) || is_in_doubt)
     })
 }

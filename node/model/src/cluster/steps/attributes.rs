@@ -1,13 +1,10 @@
 //! Applies changes of node attributes. A request to fence a node is one of them, or a command of its own.
 
 use crate::cluster::Cluster;
-use crate::cluster::attributes::Ids;
-use crate::cluster::cib::Cib;
 use crate::cluster::command::{Cleanup, CleanupOperation, Lifetime, PowerAction};
 use crate::cluster::event::What;
 use crate::cluster::fencing::access::{devices_in_use, outdate_unfencings};
 use crate::cluster::fencing::requests::show_request_to_engine;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::hidden_attributes::{self, hidden};
 use crate::cluster::nodes::unsteady::{
     EMPTIED, HINDRANCES, STANDBY, UNSTEADY, remember, remembered,
@@ -15,21 +12,6 @@ use crate::cluster::nodes::unsteady::{
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes, base_name, fencing_request};
 use crate::orders::UNRECORDED;
-
-/// A new value of a node's attribute, or its end.
-pub(in crate::cluster) struct Setting {
-    pub(in crate::cluster) node: String,
-    pub(in crate::cluster) name: String,
-    pub(in crate::cluster) value: Option<String>,
-    pub(in crate::cluster) lifetime: Lifetime,
-}
-
-/// Whether a setting asks to fence a node that is not a member. The engine would take it for fenced, and call no device.
-pub(in crate::cluster) fn is_fencing_request(cib: &Cib, setting: &Setting) -> bool {
-    (setting.name.as_str(), setting.lifetime) == (attributes::TERMINATE, Lifetime::Transient)
-        && setting.value.as_deref().is_some_and(attributes::asks_for_fencing)
-        && status::member_since(cib, &setting.node).is_none()
-}
 
 impl Cluster {
     pub(in crate::cluster) fn set_attribute(
@@ -43,25 +25,29 @@ impl Cluster {
         if status::node_id(&self.cib, &node).is_none() {
             return Err(Refusal::UnknownNode(node));
         }
-        let setting = Setting { node, name, value, lifetime };
-        if is_fencing_request(&self.cib, &setting) {
-            return self.request_fencing(setting.node, None, news);
-        }
         if lifetime == Lifetime::Transient {
-            hidden_attributes::forget_one(&mut self.cib.xml, &setting.node, &setting.name);
-            self.update_marks(&setting.node, &setting.name, setting.value.as_deref(), news);
+            // The engine would take a node that is not a member for fenced, and call no device.
+            if name == attributes::TERMINATE
+                && value.as_deref().is_some_and(attributes::asks_for_fencing)
+                && status::member_since(&self.cib, &node).is_none()
+            {
+                return self.request_fencing(node, None, news);
+            }
+            hidden_attributes::forget_one(&mut self.cib.xml, &node, &name);
+            self.update_marks(&node, &name, value.as_deref(), news);
         }
-        self.write_attribute(setting, Ids::Valid, news);
+        self.write_attribute(node, name, value, lifetime, news);
         Ok(())
     }
 
     pub(in crate::cluster) fn write_attribute(
         &mut self,
-        setting: Setting,
-        ids: Ids,
+        node: String,
+        name: String,
+        value: Option<String>,
+        lifetime: Lifetime,
         news: &mut Vec<What>,
     ) {
-        let Setting { node, name, value, lifetime } = setting;
         // Rules may choose the parameters of a fence device by this attribute.
         let devices = if lifetime == Lifetime::Permanent {
             devices_in_use(&self.cib, &self.plans, &self.nodes)
@@ -71,7 +57,7 @@ impl Cluster {
         let (cib, text) = (&mut self.cib.xml, value.as_deref());
         let has_changed = match lifetime {
             Lifetime::Transient => attributes::set_transient(cib, &node, &name, text),
-            Lifetime::Permanent => attributes::set_permanent_with(cib, &node, &name, text, ids),
+            Lifetime::Permanent => attributes::set_permanent(cib, &node, &name, text),
         };
         if has_changed {
             match lifetime {
@@ -95,7 +81,7 @@ impl Cluster {
         }
         let results = &mut self.fencing.request_results;
         results.retain(|node, _| status::node_id(&self.cib, node).is_some());
-        let after_plan = self.cib.has(Feature::FencesOnceOnRequest).then_some(self.plans.planned);
+        let after_plan = Some(self.plans.planned);
         fencing_request::add(&mut self.cib.xml, &node, action.map(PowerAction::name), after_plan);
         show_request_to_engine(&mut self.cib, &node);
         status::bump(&mut self.cib.xml, "num_updates");

@@ -12,9 +12,6 @@ use crate::orders::tenure::{Progress, Services, Tenant};
 impl Cluster {
     /// After each entry: grants what can be granted.
     pub(in crate::cluster) fn claim_due_actions(&mut self, news: &mut Vec<What>) {
-        if !self.cib.has_claims() {
-            return;
-        }
         self.claims.grant_due_requests(&self.plans);
         if let Some(reason) = self.resolve_refusals(news) {
             self.interrupt(&reason, news);
@@ -44,7 +41,7 @@ impl Cluster {
     /// The services about which an executor and the log may disagree. The executor holds `services`, and its journal
     /// ends with the report `reported`. Any of them may differ if that journal has gone back, as with a snapshot.
     pub(crate) fn differences(&self, node: &str, services: &Services, reported: u64) -> Services {
-        let record = self.nodes.records.get(node).filter(|_| self.cib.has_claims());
+        let record = self.nodes.records.get(node);
         let Some(applied) = record.map(|record| record.applied).filter(|it| reported <= *it) else {
             return Services::new();
         };
@@ -76,8 +73,8 @@ impl Cluster {
         if !self.nodes.records.get(node).is_some_and(|it| it.online && it.incarnation == process) {
             return Err(Refusal::Superseded);
         }
-        self.claims.follow_unexplained(&self.cib, node, services);
-        self.migrations.recall_arrivals(&self.cib, node, services);
+        self.claims.follow_unexplained(node, services);
+        self.migrations.recall_arrivals(node, services);
         for (name, service) in services {
             // A failure says more, and may call for a fencing.
             if !status::last_change_failed(&self.cib, node, name) {
@@ -104,8 +101,8 @@ impl Cluster {
         let record = record.ok_or(Refusal::Superseded)?;
         record.applied = record.applied.max(progress.reported);
         self.nodes.latest_services.insert(node.to_owned(), record.applied);
-        self.claims.follow_unexplained(&self.cib, node, services);
-        self.migrations.recall_arrivals(&self.cib, node, services);
+        self.claims.follow_unexplained(node, services);
+        self.migrations.recall_arrivals(node, services);
         self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news);
         self.forget_all_for_probes(node, news);
         for (resource, service) in services {

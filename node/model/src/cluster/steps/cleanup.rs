@@ -13,7 +13,6 @@ use lockstep_engine::parse::Document;
 use crate::cluster::Cluster;
 use crate::cluster::command::{Cleanup, CleanupOperation};
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::migrations::{duplicates, marks, traces};
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{
@@ -55,7 +54,7 @@ impl Cluster {
                 let names = std::slice::from_ref(&resource);
                 self.migrations.doubt_guests(&self.cib, &self.plans, &node, names);
                 cleaned.append(&mut traces::forget_counterparts(&mut self.cib, &node, &resource));
-                erase_entries(&mut self.cib.xml, &node, &resource, self.cib.level);
+                erase_entries(&mut self.cib.xml, &node, &resource);
             }
             if forgets || was_counted {
                 cleaned.push(What::Cleaned { resource, node });
@@ -66,7 +65,7 @@ impl Cluster {
     }
 
     /// Checks the names in a cleanup, and ends the hold of its node. Returns the nodes and resources that it is about.
-    pub(in crate::cluster) fn begin_cleanup(
+    fn begin_cleanup(
         &mut self,
         what: &Cleanup,
         news: &mut Vec<What>,
@@ -92,12 +91,7 @@ impl Cluster {
         Ok(places)
     }
 
-    pub(in crate::cluster) fn end_cleanup(
-        &mut self,
-        what: &Cleanup,
-        mut cleaned: Vec<What>,
-        news: &mut Vec<What>,
-    ) {
+    fn end_cleanup(&mut self, what: &Cleanup, mut cleaned: Vec<What>, news: &mut Vec<What>) {
         if !cleaned.is_empty() {
             status::bump(&mut self.cib.xml, "num_updates");
             news.append(&mut cleaned);
@@ -108,20 +102,14 @@ impl Cluster {
 
     /// Whether an instance has recovered, and no probe may find its role again. It would have to be restarted.
     fn needs_its_history(&self, node: &str, resource: &str) -> bool {
-        self.cib.has(Feature::CleansUpWithoutProbes)
-            && matches!(self.cib.presence_on(node, resource), Some(Presence::Running(_)))
+        matches!(self.cib.presence_on(node, resource), Some(Presence::Running(_)))
             && self.cib.is_promotable(resource)
             && self.nodes.may_skip_probes(&self.cib)
     }
 }
 
 /// Deletes the fail counts and marks of a resource on a node. Returns whether there were any.
-pub(in crate::cluster) fn clear_failures(
-    cib: &mut Document,
-    node: &str,
-    resource: &str,
-    what: &Cleanup,
-) -> bool {
+fn clear_failures(cib: &mut Document, node: &str, resource: &str, what: &Cleanup) -> bool {
     let operation = what.operation.as_ref().map(|it| (it.task.as_str(), it.interval_ms));
     // Counts use the name in the history, or the one that all instances share.
     failures::clear(cib, node, resource, operation)

@@ -7,10 +7,9 @@ use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::nodes::hidden_attributes::hold_attribute;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, Leadership, life};
-use crate::orders::tenure::{Services, Tenant};
 
 impl Cluster {
-    /// Applies an entry at a level that runs.
+    /// Applies an entry, and records a change of the configuration.
     pub(in crate::cluster) fn take_entry(
         &mut self,
         entry: Entry,
@@ -86,15 +85,11 @@ impl Cluster {
             Command::Rotation { step } => self.step_rotation(step),
             Command::Preset => self.preset(),
             Command::Disable { resource } => self.disable(&resource, news),
-            Command::NodeUp { node, journal, incarnation, acknowledged } => {
-                let tenant = Tenant { journal, process: incarnation, tenure: None };
-                self.join(node, tenant, acknowledged, &Services::new(), news)
-            }
             Command::NodeLost { node, incarnation, clean } => {
                 self.lose(&node, incarnation, clean, news)
             }
             Command::Life { node, news: what } => self.hear_of_node(node, what, news),
-            Command::Found { level } if self.is_new() => {
+            Command::Found { level } if self.versions.is_first() => {
                 news.extend(self.rise(|versions| versions.found(level)));
                 Ok(())
             }
@@ -104,7 +99,7 @@ impl Cluster {
             Command::SetAttribute { node, name, value, lifetime } => {
                 self.set_attribute(node, name, value, lifetime, news)
             }
-            Command::Plan { transition, utc_offset, feature_set: _ } => {
+            Command::Plan { transition, utc_offset } => {
                 self.plan(transition, utc_offset, Vec::new(), news)
             }
             Command::Overtake { transition, utc_offset, term, under_way } => {

@@ -81,23 +81,22 @@ impl Cluster {
         Ok(())
     }
 
-    pub(super) fn preset(&mut self) -> Result<(), Refusal> {
-        self.preset_stickiness()?;
-        edit::defaults::preset_failures(&mut self.cib.xml);
-        Ok(())
-    }
-
     /// The least stickiness keeps a returning machine from causing a second outage, and yields to every preference.
-    pub(in crate::cluster) fn preset_stickiness(&mut self) -> Result<(), Refusal> {
+    pub(super) fn preset(&mut self) -> Result<(), Refusal> {
         if self.cib.is_configured {
             return Err(Refusal::Superseded);
         }
         edit::defaults::set(&mut self.cib.xml, "resource-stickiness", "1");
+        edit::defaults::preset_failures(&mut self.cib.xml);
         Ok(())
     }
 
     /// `has_watchdogs` and `selectors` are about the previous configuration.
-    fn adopt_configuration(&mut self, has_watchdogs: bool, mut selectors: Vec<Selector>) {
+    pub(in crate::cluster) fn adopt_configuration(
+        &mut self,
+        has_watchdogs: bool,
+        mut selectors: Vec<Selector>,
+    ) {
         selectors.retain(|it| it.has_lost_its_node(&self.cib));
         self.cib.is_configured = true;
         if has_watchdogs {
@@ -115,7 +114,7 @@ impl Cluster {
     }
 
     /// Lists the nodes again that may run services, and gives each record the present id of its node.
-    pub(in crate::cluster) fn keep_needed_nodes(&mut self) {
+    fn keep_needed_nodes(&mut self) {
         let stays = |node: &&String| {
             self.occupancy().has_to_stay(node)
                 && !self.nodes.is_remote(node)

@@ -17,13 +17,9 @@ use super::unsteady::lift_restrictions;
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
 use crate::cluster::fencing::access::doubt_unfencing_after_open_fencings;
-use crate::cluster::levels::feature::Feature::{
-    self, FencesDespiteAttributes, ForgetsFormerGuests, HasLives, LooksBeforeRecovery,
-    RemembersArrivals,
-};
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
-use crate::cluster::nodes::unanswered::{avoid_unanswered, forget_answered, forgive_unanswered};
+use crate::cluster::nodes::unanswered::{forget_answered, forgive_unanswered};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::{Cluster, status};
@@ -46,58 +42,51 @@ impl NextPlan<'_> {
 
 type Correction = fn(&mut Cluster, &mut NextPlan<'_>);
 
-/// The corrections that stay in the replicated CIB, each with the feature that brings it. Their order is part of each
-/// level.
-const CORRECTIONS: [(Feature, Correction); 17] = [
+/// The corrections that stay in the replicated CIB, in their order.
+const CORRECTIONS: [Correction; 17] = [
     // The result of a fencing may be lost with its executor, although the device has taken the node's storage.
-    (HasLives, |cluster, _| doubt_unfencing_after_open_fencings(&mut cluster.cib, &cluster.plans)),
+    |cluster, _| doubt_unfencing_after_open_fencings(&mut cluster.cib, &cluster.plans),
     // No plan probes a deleted resource on the target of its migration.
-    (RemembersArrivals, |cluster, _| cluster.suspect_removed_arrivals()),
+    |cluster, _| cluster.suspect_removed_arrivals(),
     // The engine does not fence a lost node that has the attribute `shutdown` or `terminate`.
-    (FencesDespiteAttributes, |cluster, _| {
-        cluster.nodes.hide_excuses_of_lost_nodes(&mut cluster.cib)
-    }),
+    |cluster, _| cluster.nodes.hide_excuses_of_lost_nodes(&mut cluster.cib),
     // The engine would promote an instance beside a primary that it may not demote.
-    (HasLives, |cluster, _| count_all_primaries(&mut cluster.cib)),
+    |cluster, _| count_all_primaries(&mut cluster.cib),
     // The log outlasts a site, and its tickets must not.
-    (HasLives, |cluster, plan| cluster.pass_tickets_on(plan.news)),
+    |cluster, plan| cluster.pass_tickets_on(plan.news),
     // No probe finds that a guest has left the host of its connection.
-    (HasLives, |cluster, _| cluster.nodes.drop_stale_connections(&mut cluster.cib)),
+    |cluster, _| cluster.nodes.drop_stale_connections(&mut cluster.cib),
     // The engine takes a deleted guest for an ordinary remote node, and for online.
-    (ForgetsFormerGuests, |cluster, _| cluster.forget_deleted_guests()),
+    |cluster, _| cluster.forget_deleted_guests(),
     // A connection can end without a stop, and its failure must not expire before the fencing.
-    (HasLives, |cluster, plan| cluster.settle_connections(plan.news)),
+    |cluster, plan| cluster.settle_connections(plan.news),
     // A node that was fenced during a migration can send nothing more once it is back or removed.
-    (HasLives, |cluster, plan| {
-        cluster.migrations.settle_senders(&mut cluster.cib, &cluster.nodes, plan.news)
-    }),
+    |cluster, plan| cluster.migrations.settle_senders(&mut cluster.cib, &cluster.nodes, plan.news),
     // No plan probes a deleted resource, so one that may run has to be stopped.
-    (HasLives, |cluster, _| cluster.suspect_unasked()),
+    |cluster, _| cluster.suspect_unasked(),
     // A failure must not expire while its stop waits for other actions.
-    (HasLives, |cluster, plan| cluster.renew_unhandled(plan.now, &plan.carried)),
+    |cluster, plan| cluster.renew_unhandled(plan.now, &plan.carried),
     // The engine would wait for a removed node, or fence it again.
-    (HasLives, |cluster, _| cluster.nodes.show_removed_as_down(&mut cluster.cib)),
+    |cluster, _| cluster.nodes.show_removed_as_down(&mut cluster.cib),
     // A cleanup may have erased the services that a node has left running.
-    (HasLives, |cluster, _| cluster.show_all_parked_services()),
+    |cluster, _| cluster.show_all_parked_services(),
     // Where probes are forbidden, the engine takes a service of unknown state for stopped.
-    (HasLives, |cluster, plan| cluster.assume_unprobed_run(plan.now)),
+    |cluster, plan| cluster.assume_unprobed_run(plan.now),
     // The engine knows neither half-broken nodes, nor that a failure on every node has its cause outside.
-    (HasLives, |cluster, plan| cluster.avoid_sick_nodes(plan.now)),
+    |cluster, plan| cluster.avoid_sick_nodes(plan.now),
     // A service that can migrate may run elsewhere, so it is looked for before its recovery.
-    (LooksBeforeRecovery, |cluster, plan| plan.put_first(cluster.inquire(plan.now, &plan.carried))),
+    |cluster, plan| plan.put_first(cluster.inquire(plan.now, &plan.carried)),
     // The engine only sees half a migration if its target is a member. Earlier inquiries may be outdated.
-    (HasLives, |cluster, plan| {
+    |cluster, plan| {
         cluster.show_unfinished_arrivals(&plan.carried);
         cluster.migrations.retire_marks(&mut cluster.cib, &cluster.plans, plan.now);
-    }),
+    },
 ];
 
 impl Cluster {
     pub(in crate::cluster) fn correct_state(&mut self, plan: &mut NextPlan<'_>) {
-        for (feature, correct) in CORRECTIONS {
-            if self.cib.has(feature) {
-                correct(self, plan);
-            }
+        for correct in CORRECTIONS {
+            correct(self, plan);
         }
     }
 
@@ -109,17 +98,8 @@ impl Cluster {
         let (unfencings, suspects) = (self.failed_unfencings(), self.unreached_suspects());
         let copy = self.corrected_copy(&suspects, &unfencings, plan.now);
         let input = copy.as_ref().unwrap_or(&self.cib.xml);
-        let result = (
-            self.plans.inputs.share(input),
-            self.cib.policy.plan(input, plan.number, plan.now, self.cib.level),
-        );
-        if !self.cib.has_claims() {
-            // Level 6 has planned on the replicated CIB, which has changed the order of its histories.
-            for (node, name, service) in &suspects {
-                self.show_as_running(node, name, service);
-                status::suspect(&mut self.cib.xml, node, name, &service.agent);
-            }
-        }
+        let result =
+            (self.plans.inputs.share(input), self.cib.policy.plan(input, plan.number, plan.now));
         for unfencing in unfencings {
             if plan.carried.iter().all(|it| it.action().key != unfencing.key) {
                 plan.put_first([unfencing]);
@@ -143,7 +123,7 @@ impl Cluster {
         for (node, name, service) in suspects {
             self.assume_running(cib.to_mut(), node, name, service);
         }
-        hide_removed_in_maintenance(&mut cib, self.cib.level, now);
+        hide_removed_in_maintenance(&mut cib, now);
         shut_out::hide(&mut cib, &self.shut_out(unfencings));
         match cib {
             Cow::Owned(copy) => Some(copy),
@@ -155,10 +135,6 @@ impl Cluster {
     pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
         let unanswered = forgive_unanswered(&mut self.cib);
         let emptied = lift_restrictions(&mut self.cib);
-        if !self.cib.has(Feature::CuresWithCare) {
-            self.avoid_marked_nodes(&emptied, now);
-            return avoid_unanswered(&mut self.cib, &unanswered, now);
-        }
         forget_answered(&mut self.cib, &unanswered);
         // Failures come first, so that no node is emptied onto one on which its services keep failing.
         let expiries = avoid_failures(&mut self.cib, now);
@@ -172,7 +148,7 @@ impl Cluster {
     }
 }
 
-/// Lets the engine count every primary that it may not demote. Plans of earlier levels have to stay as they were.
+/// Lets the engine count every primary that it may not demote.
 fn count_all_primaries(cib: &mut Cib) {
     let states = status::states(cib).map(|(_, state)| state);
     let unmarked = states.filter(|state| cib.attr(*state, COUNTS_PRIMARIES).is_none());

@@ -14,7 +14,6 @@ mod tests;
 use lockstep_engine::graph::{Graph, GraphAction};
 
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::action::{instance, is_on};
 use crate::cluster::plans::kind::Kind;
@@ -29,7 +28,7 @@ pub(super) fn ways_out_of_cycles<'g>(
     awaited_by_cycles(graph)
         .filter(|at| {
             Kind::of(action(*at)).may_come_first() && waits_for(graph, *at, |it| it == *at)
-                || waits_for_own_connection(cib, nodes, graph, *at)
+                || waits_for_own_connection(nodes, graph, *at)
         })
         .map(action)
         .filter(|it| it.node.as_ref().is_some_and(|node| nodes.can_answer(cib, &node.name)))
@@ -37,14 +36,13 @@ pub(super) fn ways_out_of_cycles<'g>(
 }
 
 /// Whether a synapse is the next stop inside a guest, and waits for the stop of that guest's connection.
-fn waits_for_own_connection(cib: &Cib, nodes: &Nodes, graph: &Graph, synapse: usize) -> bool {
+fn waits_for_own_connection(nodes: &Nodes, graph: &Graph, synapse: usize) -> bool {
     let action = |at: usize| &graph.synapses[at].action;
     let is_stop = |at: usize| Kind::of(action(at)) == Kind::Stop;
     let Some(guest) = action(synapse).node.as_ref().map(|node| node.name.as_str()) else {
         return false;
     };
-    cib.has(Feature::StopsInsideGuestsFirst)
-        && nodes.is_guest(guest)
+    nodes.is_guest(guest)
         && is_stop(synapse)
         && !inputs(graph, synapse).any(|at| is_stop(at) && is_on(action(at), guest))
         && waits_for(graph, synapse, |at| is_stop(at) && instance(action(at)) == Some(guest))

@@ -135,9 +135,9 @@ fn safe_to_forget<'a>(
 ) -> Vec<Place<'a>> {
     let mut copy = cib.xml.clone();
     for place in &places {
-        erase_entries(&mut copy, place.node, place.resource, cib.level);
+        erase_entries(&mut copy, place.node, place.resource);
     }
-    let next = cib.policy.plan(&copy, plan.number + 1, plan.now, cib.level);
+    let next = cib.policy.plan(&copy, plan.number + 1, plan.now);
     let configured = nodes.configured_or_implied(cib);
     places.retain(|place| {
         // A removed resource is stopped instead: see `suspect_unasked`.

@@ -48,8 +48,7 @@ impl Cluster {
         let is_back =
             self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after);
         let is_late = is_back
-            || self.cib.has_claims()
-                && succeeded
+            || succeeded
                 && is_switching_off(action)
                 && (self.nodes.log_age.may_lack_return(order)
                     || may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason));

@@ -6,7 +6,6 @@
 use crate::cluster::Cluster;
 use crate::cluster::event::What;
 use crate::cluster::fencing::requests::show_request_to_engine;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::{self, Event, Phase};
 use crate::cluster::nodes::locks::locks_on;
 use crate::cluster::nodes::old_log::Sighting;
@@ -42,28 +41,17 @@ impl Cluster {
         let was_up = before.as_ref().is_some_and(|before| before.phase == Phase::Up);
         let is_new_process = before.as_ref().is_none_or(|it| it.tenant.process != tenant.process);
         if was_up && !is_new_process {
-            // It has joined before the group knew of tenures.
+            // Its life has named no tenure so far.
             self.suspect_unknown(&node, services, news);
             return Ok(());
         }
         if !self.nodes.is_remote(&node) {
-            self.nodes.sight(
-                &self.cib,
-                &node,
-                if is_same_boot { Sighting::Other } else { Sighting::Booted },
-            );
+            self.nodes.sight(&node, if is_same_boot { Sighting::Other } else { Sighting::Booted });
         }
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
         self.nodes.list_node(&mut self.cib, &node, tenant, acknowledged, news);
         if is_new_tenure {
-            self.claims.follow_new_tenure(
-                &self.cib,
-                &self.plans,
-                &self.nodes,
-                &node,
-                is_same_boot,
-                services,
-            );
+            self.claims.follow_new_tenure(&self.plans, &self.nodes, &node, is_same_boot, services);
             self.begin_tenure(&node, services, news);
         } else if is_new_process {
             status::recurring::forget_all(&mut self.cib.xml, &node);
@@ -75,7 +63,10 @@ impl Cluster {
             self.nodes.settle_marks(&mut self.cib, &node, services);
         }
         if is_new_tenure || !was_up {
-            self.show_arrival(&node, is_new_tenure);
+            let keeps_attributes = !is_new_tenure
+                || (is_same_boot || !services.is_empty())
+                    && attributes::are_kept_for_return(&self.cib, &node);
+            self.show_arrival(&node, keeps_attributes);
             self.forgive_starts(&node, news);
         }
         // A remote node without a connection is not part of any plan. The next one may connect to it.
@@ -93,7 +84,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Marks the services of an executor whose histories an earlier level has lost.
+    /// Marks the services of an executor of which its node has no history.
     fn suspect_unknown(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
         for (resource, service) in services {
             if status::history_or_trace(&self.cib, node, resource).is_none() {
@@ -114,13 +105,13 @@ impl Cluster {
         kept.retain(|connection| self.nodes.connects_into(connection, services));
         status::forget_node_but(&mut self.cib.xml, node, &kept);
         self.nodes.restore_locks(&mut self.cib, node, locks);
-        self.migrations.recall_arrivals(&self.cib, node, services);
+        self.migrations.recall_arrivals(node, services);
         for (resource, service) in services {
             status::suspect(&mut self.cib.xml, node, resource, &service.agent);
         }
     }
 
-    fn show_arrival(&mut self, node: &str, is_new_tenure: bool) {
+    fn show_arrival(&mut self, node: &str, keeps_attributes: bool) {
         if !self.nodes.is_remote(node) {
             status::node_joined(
                 &mut self.cib.xml,
@@ -129,10 +120,10 @@ impl Cluster {
                 self.cib.time,
                 false,
             );
-        } else if self.cib.has(Feature::ForgetsFormerGuests) {
+        } else {
             self.nodes.show_as_remote(&mut self.cib, node);
         }
-        attributes::take_back(&mut self.cib.xml, node, !is_new_tenure);
+        attributes::take_back(&mut self.cib.xml, node, keeps_attributes);
         attributes::show_excuses(&mut self.cib.xml, node);
         hidden_attributes::forget(&mut self.cib.xml, node);
         show_request_to_engine(&mut self.cib, node);
@@ -167,14 +158,14 @@ impl Cluster {
     ) -> Result<(), Refusal> {
         let mut services = self.occupancy().known_services(node);
         if said.tenant.tenure.is_none() {
-            // An executor of an earlier release does not say what it leaves behind.
+            // An imported departure, or one in a sandbox, does not say what it leaves behind.
             services.extend(self.cib.doubtful_services(node));
         }
         services.retain(|resource, _| !said.stopped.contains(resource));
         services.extend(said.running.clone());
         let (_, life) = self.live(node, &Event::SignOff { tenant: said.tenant, services })?;
         self.waive_refuted_arrivals(node);
-        self.claims.follow_sign_off(&self.cib, &self.plans, &self.nodes, node, &life.phase);
+        self.claims.follow_sign_off(&self.plans, &self.nodes, node, &life.phase);
         let was_in_use = self.cib.shows_activity(node);
         self.cib.forget_stopped(node, &said.stopped);
         // An operator shuts such a machine down in order to repair it.

@@ -93,7 +93,7 @@ impl Cluster {
     pub(super) fn track_arrival(&mut self, node: &str, action: &GraphAction, code: ResultCode) {
         if action.to_task() == Task::MigrateTo {
             self.migrations.expect_arrival(action);
-        } else if self.cib.has_claims() && action::interval_ms(action) > 0 {
+        } else if action::interval_ms(action) > 0 {
             // A recurring monitor asks with the configured parameters, and may miss the service.
         } else if let Some(service) = instance(action).filter(|_| settles_arrival(action, code)) {
             self.settle_arrival(node, service);

@@ -1,7 +1,6 @@
 //! Lets an absent node count as lost, because the [log may be old](crate::cluster::nodes::old_log).
 
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
 
@@ -12,7 +11,7 @@ impl Cluster {
     /// Recognises a take-over by force by the term of a new leader. Unlike a proposal, that term survives a restart.
     pub(in crate::cluster) fn detect_force(&mut self, term: u64, news: &mut Vec<What>) {
         let leap = self.leadership.map_or(0, |last| term.saturating_sub(last.term));
-        if leap >= FORCED_LEAP && self.cib.has(Feature::DoubtsOldLogs) {
+        if leap >= FORCED_LEAP {
             self.nodes.log_age.note_force(self.plans.planned);
             self.interrupt("a controller has gone on by force", news);
         }
@@ -27,8 +26,7 @@ impl Cluster {
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let life = self.nodes.lives.get(node).filter(|life| life.tenant.process == process);
-        let is_due = self.cib.has(Feature::DoubtsOldLogs)
-            && life.is_some_and(|life| !life.phase.is_open())
+        let is_due = life.is_some_and(|life| !life.phase.is_open())
             && !self.nodes.is_remote(node)
             && !self.nodes.log_age.has_seen(node);
         if !is_due || !self.nodes.log_age.distrust(node) {

@@ -63,7 +63,7 @@ impl Cluster {
         }
         self.fencing.history.add(fencing);
         status::bump(&mut self.cib.xml, "num_updates");
-        self.nodes.sight(&self.cib, &node, Sighting::Other);
+        self.nodes.sight(&node, Sighting::Other);
         self.interrupt(&format!("{node} was switched off"), news);
     }
 
@@ -148,7 +148,7 @@ impl Cluster {
                 self.advance(news);
             }
             _ => {
-                self.nodes.sight(&self.cib, &node, Sighting::Other);
+                self.nodes.sight(&node, Sighting::Other);
                 self.interrupt(&format!("{node} is confirmed to be down"), news);
             }
         }

@@ -23,7 +23,7 @@ use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::deletions::deletions_without_stop;
 use crate::cluster::plans::dependence::Input;
-use crate::cluster::plans::history::{Endings, Record, SavedPlan};
+use crate::cluster::plans::history::{Record, SavedPlan};
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::refusal::Refusal;
@@ -91,7 +91,7 @@ impl Cluster {
         let (input, planned) = self.run_engine(&mut next);
         let record = self.saved_plan(now, reason, input, &planned);
         let announcement = announcement(&record, &planned);
-        self.plans.retire(&self.cib, record, Endings::is_routine);
+        self.plans.retire(&self.cib, record);
         self.claims.backlog = Backlog::default();
         match planned {
             Ok(planned) => self.begin_plan(planned, announcement, next),
@@ -126,12 +126,7 @@ impl Cluster {
         if self.migrations.doubt_absences(&self.cib, &self.plans, &self.nodes, &planned.graph) {
             next.put_first(self.inquire(next.now, &next.carried));
         }
-        let input = Input {
-            cib: &self.cib,
-            now: next.now,
-            level: self.cib.level,
-            policy: &*self.cib.policy,
-        };
+        let input = Input { cib: &self.cib, now: next.now, policy: &*self.cib.policy };
         next.put_first(self.preparations(&planned, &next.carried, input));
         let NextPlan { number, now, carried, news } = next;
         let mut transition =

@@ -30,19 +30,19 @@ impl Cluster {
         news: &mut Vec<What>,
     ) {
         news.append(&mut traces::forget_counterparts(&mut self.cib, node, resource));
-        erase_entries(&mut self.cib.xml, node, resource, self.cib.level);
+        erase_entries(&mut self.cib.xml, node, resource);
         // Resources that are no longer configured are not probed.
         self.suspect_unasked();
     }
 
     /// The same for all resources of a node, except the connections that it holds.
-    pub(super) fn forget_all_for_probes(&mut self, node: &str, news: &mut Vec<What>) {
+    pub(in crate::cluster) fn forget_all_for_probes(&mut self, node: &str, news: &mut Vec<What>) {
         let state = status::find_state(&self.cib, node).into_iter();
         let resources = state.flat_map(|state| status::histories(&self.cib, state));
         let resources = resources.map(|(name, _)| name).filter(|name| !self.nodes.is_remote(name));
         for resource in Vec::from_iter(resources.map(str::to_owned)) {
             news.append(&mut traces::forget_counterparts(&mut self.cib, node, &resource));
-            erase_entries(&mut self.cib.xml, node, &resource, self.cib.level);
+            erase_entries(&mut self.cib.xml, node, &resource);
         }
         self.suspect_unasked();
     }
@@ -70,7 +70,7 @@ impl Cluster {
     }
 
     /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.
-    pub(super) fn suspect_removed_arrivals(&mut self) {
+    pub(in crate::cluster) fn suspect_removed_arrivals(&mut self) {
         if self.migrations.arrivals.is_empty() {
             return;
         }
@@ -79,7 +79,7 @@ impl Cluster {
         for ((node, resource), sent) in self.migrations.arrivals.clone() {
             let history = status::resource_history(&self.cib, &node, &resource);
             let is_seen = configured.contains(base_name(&resource))
-                || history.is_some_and(|history| may_run(&self.cib, history, self.cib.level))
+                || history.is_some_and(|history| may_run(&self.cib, history))
                 || traced.contains_key(&(resource.clone(), node.clone()));
             let is_online = self.nodes.is_online(&node);
             if let (Ok(sent), false, true) = (serde_json::from_str(&sent), is_seen, is_online) {

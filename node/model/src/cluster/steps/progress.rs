@@ -7,7 +7,6 @@ use lockstep_engine::task::Task;
 
 use super::expiry::{expiry_reason, unhandled_failures};
 use crate::cluster::event::What;
-use crate::cluster::levels::replay;
 use crate::cluster::life::{Life, Phase};
 use crate::cluster::plans::action::{
     carry_out_here, guest_that_goes_down, is_own, is_switching_off, resource,
@@ -90,9 +89,6 @@ impl Cluster {
 
     /// Completes actions that only concern this state, and detects the end of the plan.
     pub(in crate::cluster) fn advance(&mut self, news: &mut Vec<What>) {
-        if self.cib.is_replayed() {
-            return replay::progress::advance(self, news);
-        }
         let removed = self.nodes.removed_remote_nodes();
         let lost =
             self.nodes.remote_names().filter(|node| self.occupancy().is_lost_with_services(node));

@@ -45,7 +45,7 @@ impl Cluster {
         }
     }
 
-    fn forget_removed(&mut self, node: &str, news: &mut Vec<What>) {
+    pub(in crate::cluster) fn forget_removed(&mut self, node: &str, news: &mut Vec<What>) {
         if !self.nodes.records.contains_key(node) && status::node_id(&self.cib, node).is_none() {
             return;
         }
@@ -57,7 +57,6 @@ impl Cluster {
         self.nodes.lives.remove(node);
         self.nodes.log_age.trust(node);
         self.nodes.latest_services.remove(node);
-        self.nodes.joined_after.remove(node);
         self.fencing.failures.remove(node);
         self.fencing.loops.forget(node);
         let was_listed = status::listed(&self.cib, node).is_some();

@@ -14,8 +14,8 @@ use crate::cluster::plans::policy::guarded;
 use crate::cluster::status::{self, base_name, configured_primitives, may_run};
 
 /// Takes the instances in maintenance out of the engine's input.
-pub(super) fn hide_removed_in_maintenance(cib: &mut Cow<'_, Document>, level: u16, now: Timestamp) {
-    if !may_run_removed_twice(cib, level) {
+pub(super) fn hide_removed_in_maintenance(cib: &mut Cow<'_, Document>, now: Timestamp) {
+    if !may_run_removed_twice(cib) {
         return;
     }
     let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten();
@@ -34,11 +34,11 @@ pub(super) fn hide_removed_in_maintenance(cib: &mut Cow<'_, Document>, level: u1
 }
 
 /// Whether several histories show one resource that is not configured. That is quicker to see than the engine's state.
-fn may_run_removed_twice(cib: &Document, level: u16) -> bool {
+fn may_run_removed_twice(cib: &Document) -> bool {
     let configured = configured_primitives(cib);
     let histories = status::states(cib).flat_map(|(_, state)| status::histories(cib, state));
     let mut removed = histories.filter(|(resource, history)| {
-        !configured.contains(base_name(resource)) && may_run(cib, *history, level)
+        !configured.contains(base_name(resource)) && may_run(cib, *history)
     });
     let mut seen = BTreeSet::new();
     removed.any(|(resource, _)| !seen.insert(resource))

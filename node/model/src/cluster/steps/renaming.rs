@@ -14,7 +14,6 @@ use lockstep_engine::time::Timestamp;
 use super::configuration::expect_epoch;
 use crate::cluster::command::Epoch;
 use crate::cluster::event::What;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::life::Phase;
 use crate::cluster::plans::action::{changes_role, resource};
 use crate::cluster::refusal::Refusal;
@@ -26,14 +25,6 @@ impl Cluster {
     /// Whether resources could be renamed now. Returns the executors that have to try the names first, by node.
     pub fn check_rename(&self, names: &Names) -> Result<BTreeMap<String, u64>, Refusal> {
         let first = names.keys().next().ok_or(Refusal::Superseded)?;
-        if !self.cib.has(Feature::Renames) {
-            let why = format!(
-                "that needs level {}, and the cluster has {}. See `lockstep cluster members`",
-                Feature::Renames.since(),
-                self.cib.level
-            );
-            return Err(refused(first, why));
-        }
         let mut renamed = self.cib.xml.clone();
         status::rename(&mut renamed, names)?;
         if let Some(node) = self.nodes.records.keys().find(|node| self.is_out_of_reach(node)) {
@@ -137,7 +128,7 @@ impl Cluster {
     fn disturbance(&self, renamed: &Document, names: &Names) -> Option<String> {
         let now = Timestamp { seconds: self.cib.time, ..self.plans.time() };
         let changes = |cib| {
-            let planned = self.cib.policy.plan(cib, self.plans.planned + 1, now, self.cib.level)?;
+            let planned = self.cib.policy.plan(cib, self.plans.planned + 1, now)?;
             let actions = planned.graph.synapses.iter().map(|synapse| &synapse.action);
             let changes = actions.filter(|it| changes_role(it)).filter_map(|action| {
                 let id = resource(action)?;

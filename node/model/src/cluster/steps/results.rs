@@ -104,8 +104,7 @@ impl Cluster {
             // Its executor would answer the present order with this report.
             self.interrupt(&format!("{node} has followed plans that are lost"), news);
         }
-        let is_contested =
-            self.claims.follow_report(&self.cib, &self.plans, &self.nodes, node, &report);
+        let is_contested = self.claims.follow_report(&self.plans, &self.nodes, node, &report);
         let reason = is_contested.then(|| format!("{} was found on {node}", report.resource));
         self.record_report(node, report, news);
         if let Some(reason) = reason {

@@ -6,7 +6,6 @@ use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;
 use crate::cluster::cib::Cib;
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::nodes::unsteady::{
     EMPTIED, STANDBY, UNSTEADY, UNWRITABLE, hindered, is_emptied, is_relieved, marked, remembered,
     with_attribute,
@@ -70,18 +69,13 @@ impl Cluster {
         let idle = with_attribute(&self.cib, UNWRITABLE)
             .filter(|it| self.occupancy().is_idle(it) && self.may_empty(it));
         restrict(owned(idle), Restriction::IdleStandby, &mut self.cib, now);
-        let last_choice = if self.cib.has(Feature::PacksAroundBadNodes) {
-            Restriction::NotPacked
-        } else {
-            Restriction::LastChoice
-        };
-        restrict(owned(hindered(&self.cib)), last_choice, &mut self.cib, now);
+        restrict(owned(hindered(&self.cib)), Restriction::NotPacked, &mut self.cib, now);
         let mut unsteady = owned(marked(&self.cib).filter(|it| self.may_empty(it)));
         // A replica that was stopped must not take the place of one that is up to date.
         unsteady.sort_by_key(|node| !emptied.contains(node));
         restrict(unsteady.clone(), Restriction::Standby, &mut self.cib, now);
         restrict(unsteady, Restriction::Relief, &mut self.cib, now);
-        restrict(owned(marked(&self.cib)), last_choice, &mut self.cib, now);
+        restrict(owned(marked(&self.cib)), Restriction::NotPacked, &mut self.cib, now);
     }
 
     /// Whether no operator has a hand on a node. An unmanaged service may need the other services there.

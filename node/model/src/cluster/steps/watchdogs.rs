@@ -5,7 +5,6 @@ use lockstep_engine::parse::Document;
 use crate::cluster::Cluster;
 use crate::cluster::cib::watchdogs::HAVE_WATCHDOG;
 use crate::cluster::fencing::self_fencing::configured_wait_ms;
-use crate::cluster::levels::feature::Feature;
 use crate::edit;
 use crate::orders::WATCHDOG_AGENT;
 
@@ -21,11 +20,8 @@ impl Cluster {
         let wait_ms = configured_wait_ms(cib)?;
 
         let half_goes_on = self.voters.is_multiple_of(2) && has_device(cib);
-        let counts = cib.has(Feature::CountsOnWatchdogs)
-            && self.voters > 2
-            && cib.is_fencing_enabled()
-            && !cib.has_shared_disks()
-            && !half_goes_on;
+        let counts =
+            self.voters > 2 && cib.is_fencing_enabled() && !cib.has_shared_disks() && !half_goes_on;
         // A negative value means: as long as the watchdogs need.
         counts.then(|| u64::try_from(wait_ms).unwrap_or(0))
     }

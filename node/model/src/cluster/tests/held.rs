@@ -1,6 +1,6 @@
 //! Attributes that the engine does not get, or not yet.
 
-use super::results::upgraded;
+use super::results::with_plans;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
 use crate::cluster::nodes::hidden_attributes;
@@ -17,7 +17,7 @@ fn hold(node: &str, name: &str, value: Option<&str>, delay_ms: Option<u64>) -> C
 }
 
 fn idle() -> Rig {
-    let mut rig = upgraded(vec![graph(&[]), graph(&[])]);
+    let mut rig = with_plans(vec![graph(&[]), graph(&[])]);
     rig.plan();
     assert_eq!(rig.cluster().wanted(), None);
     rig

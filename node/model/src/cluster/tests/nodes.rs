@@ -1,6 +1,6 @@
 //! Tests the state of nodes that leave and return.
 
-use super::results::upgraded;
+use super::results::with_plans;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up, step};
 use crate::cluster::{Refusal, attributes, status};
@@ -18,21 +18,6 @@ fn a_node_that_is_lost_is_still_expected_and_one_that_left_is_not() {
         assert_eq!((attr("in_ccm"), attr("join"), attr("expected")), ("0", "down", expected));
         assert!(rig.transition().is_over() && rig.cluster().wanted().is_some());
         assert_eq!(rig.apply(lost), Err(Refusal::Superseded));
-    }
-}
-
-#[test]
-fn a_node_that_returns_before_the_result_of_its_shutdown_is_still_expected() {
-    let shutdown = graph(&[cluster_step("do_shutdown", "n1", &[])]);
-    for has_returned in [false, true] {
-        // Later levels wait for the node's sign-off.
-        let mut rig = Rig::ready_at(5, &Scripted::new(vec![shutdown.clone()]));
-        rig.plan();
-        if has_returned {
-            rig.apply(node_up("n1", 10, 11)).unwrap();
-        }
-        rig.report("n1", (1, 1), 0).unwrap();
-        assert_eq!(status::is_expected(rig.cluster().cib(), "n1"), has_returned);
     }
 }
 
@@ -55,7 +40,7 @@ fn a_restarted_executor_is_probed_and_one_that_only_reconnects_is_not() {
 /// As under Pacemaker: else the database that runs on there would be demoted for lack of a score.
 #[test]
 fn a_node_that_is_back_in_the_same_life_has_its_attributes_again() {
-    let mut rig = upgraded(vec![graph(&[cluster_step("stonith", "n2", &[])])]);
+    let mut rig = with_plans(vec![graph(&[cluster_step("stonith", "n2", &[])])]);
     let set = |rig: &mut Rig, name: &str, value: Option<&str>| {
         let command = Command::SetAttribute {
             node: "n2".into(),
@@ -135,7 +120,7 @@ fn a_node_that_came_back_and_is_lost_again_was_not_fenced_by_an_order_from_befor
 /// Resources that are not configured are not probed. The start is reported when its plan is long forgotten.
 #[test]
 fn a_start_on_a_lost_node_is_not_hidden_by_the_removal_of_its_resource() {
-    let mut rig = upgraded(vec![graph(&[step("db_start_0", "n1", &[])])]);
+    let mut rig = with_plans(vec![graph(&[step("db_start_0", "n1", &[])])]);
     rig.plan();
     rig.apply(Command::NodeLost { node: "n1".into(), incarnation: 10, clean: false }).unwrap();
     let configured = r#"<primitive id="db" class="ocf" provider="lockstep" type="Dummy"/>"#;
@@ -152,25 +137,16 @@ fn a_start_on_a_lost_node_is_not_hidden_by_the_removal_of_its_resource() {
 }
 
 #[test]
-fn a_permanent_attribute_gets_a_valid_id_once_all_controllers_make_the_same() {
-    for (level, id) in [(4, "nodes-1-master-pg:0"), (5, "nodes-1-master-pg.0")] {
-        let mut rig = Rig::ready(&Scripted::new(Vec::new()));
-        rig.replicas = rig.replicas.into_iter().map(|replica| replica.founded_at(level)).collect();
-        let needs = |rig: &Rig, name| attributes::needs_valid_ids(rig.cluster().cib(), "n1", name);
-        assert!(needs(&rig, "master-pg:0") && !needs(&rig, "#site"));
-        for name in ["master-pg:0", "#site"] {
-            let (node, name, value) = ("n1".into(), name.into(), Some("1".into()));
-            rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent })
-                .unwrap();
-        }
-        assert!(rig.cluster().cib().to_xml().contains(&format!("id=\"{id}\"")), "level {level}");
-        assert!(needs(&rig, ".site"), "its id is taken");
-    }
+fn a_permanent_attribute_gets_a_valid_id() {
+    let mut rig = Rig::ready(&Scripted::new(Vec::new()));
+    let (node, name, value) = ("n1".into(), "master-pg:0".into(), Some("1".into()));
+    rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent }).unwrap();
+    assert!(rig.cluster().cib().to_xml().contains(r#"id="nodes-1-master-pg.0""#));
 }
 
 #[test]
 fn a_permanent_request_for_fencing_applies_again_when_its_lost_node_returns() {
-    let mut rig = upgraded(vec![graph(&[])]);
+    let mut rig = with_plans(vec![graph(&[])]);
     rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: false }).unwrap();
     let (node, name, value) = ("n2".into(), attributes::TERMINATE.into(), Some("true".into()));
     rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Permanent }).unwrap();
@@ -182,7 +158,7 @@ fn a_permanent_request_for_fencing_applies_again_when_its_lost_node_returns() {
 
 #[test]
 fn a_request_to_shut_down_waits_while_its_node_is_lost() {
-    let mut rig = upgraded(vec![graph(&[])]);
+    let mut rig = with_plans(vec![graph(&[])]);
     rig.apply(Command::NodeLost { node: "n2".into(), incarnation: 20, clean: false }).unwrap();
     let (node, name, value) = ("n2".into(), attributes::SHUTDOWN.into(), Some("7".into()));
     rig.apply(Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient }).unwrap();

@@ -3,7 +3,7 @@
 use crate::cluster::testing::node_up;
 use std::sync::Arc;
 
-use crate::cluster::command::{Command, Lifetime, VERSION};
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
 use crate::cluster::testing::{Rig, Scripted, Step, graph, lasting, probe, pseudo, step};
 use crate::cluster::{Cluster, Refusal};
@@ -112,28 +112,6 @@ fn an_aborted_plan_ends_a_migration_that_it_began() {
 }
 
 #[test]
-fn a_group_with_an_older_controller_drops_an_aborted_plan() {
-    let mut rig = Rig::new(&Scripted::new(vec![graph(&notified())]));
-    let replicas = std::mem::take(&mut rig.replicas).into_iter();
-    rig.replicas = replicas.map(|replica| replica.founded_at(2)).collect();
-    rig.up("n1", 10);
-    rig.up("n2", 20);
-    rig.plan();
-    change_something(&mut rig, "1");
-    rig.report("n1", (1, 1), 0).unwrap();
-    rig.report("n2", (1, 2), 0).unwrap();
-    assert!(rig.transition().is_over());
-    // That was decided with the plan, and stays so when the last controller is upgraded.
-    rig.index += 1;
-    for replica in &mut rig.replicas {
-        replica.set_voters(rig.index, [1].into());
-    }
-    rig.apply(Command::Understands { controller: 1, version: VERSION }).unwrap();
-    assert_eq!(rig.cluster().versions().level(), VERSION);
-    assert!(rig.transition().is_over());
-}
-
-#[test]
 fn a_graph_without_actions_is_complete_at_once() {
     let mut rig = Rig::ready(&Scripted::new(vec![graph(&[]), graph(&[pseudo("x_y_0", &[])])]));
     for transition in [1, 2] {
@@ -146,7 +124,7 @@ fn a_graph_without_actions_is_complete_at_once() {
 fn a_second_plan_of_one_number_is_ignored() {
     let mut rig = Rig::ready(&Scripted::new(vec![graph(&[step("db_start_0", "n1", &[])])]));
     rig.plan();
-    let again = Command::Plan { transition: 1, utc_offset: 0, feature_set: String::new() };
+    let again = Command::Plan { transition: 1, utc_offset: 0 };
     assert_eq!(rig.apply(again), Err(Refusal::Superseded));
     assert_eq!(rig.cluster().planned(), 1);
 }
@@ -172,22 +150,20 @@ fn saved_plans_are_bounded_and_the_newest_stay() {
 }
 
 #[test]
-fn from_level_6_on_an_outage_outlasts_any_number_of_plans_without_actions() {
+fn an_outage_outlasts_any_number_of_plans_without_actions() {
     let mut graphs = vec![graph(&[]); 9];
     graphs.push(graph(&[step("db_start_0", "n1", &[])]));
-    for (level, oldest) in [(5, [101, 102, 103, 104]), (6, [9, 10, 11, 104])] {
-        let policy = Scripted::new(graphs.clone());
-        let mut rig = Rig::ready_at(level, &policy);
-        for _ in 0..1100 {
-            rig.plan();
-        }
-        let restored = Cluster::restore("test", &rig.cluster().snapshot(), policy).unwrap();
-        assert_eq!(restored.history(), rig.cluster().history());
-        let saved = Vec::from_iter(restored.history().records().map(|plan| plan.head.transition));
-        assert_eq!((&saved[..4], saved.len()), (&oldest[..], 1000));
-        let ended = (1..=1100).filter(|plan| restored.endings().find(*plan).is_some());
-        assert_eq!(Vec::from_iter(ended), saved[..999]);
+    let policy = Scripted::new(graphs);
+    let mut rig = Rig::ready(&policy);
+    for _ in 0..1100 {
+        rig.plan();
     }
+    let restored = Cluster::restore("test", &rig.cluster().snapshot(), policy).unwrap();
+    assert_eq!(restored.history(), rig.cluster().history());
+    let saved = Vec::from_iter(restored.history().records().map(|plan| plan.head.transition));
+    assert_eq!((&saved[..4], saved.len()), (&[9, 10, 11, 104][..], 1000));
+    let ended = (1..=1100).filter(|plan| restored.endings().find(*plan).is_some());
+    assert_eq!(Vec::from_iter(ended), saved[..999]);
 }
 
 #[test]

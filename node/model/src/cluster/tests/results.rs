@@ -2,13 +2,13 @@
 
 use lockstep_engine::graph::{Graph, GraphActionKind};
 
-use crate::cluster::command::{Cleanup, Command, VERSION};
+use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::event::What;
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{
     CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, report, step,
 };
-use crate::cluster::{Cluster, Refusal, attributes, status};
+use crate::cluster::{Refusal, attributes, status};
 use crate::orders::{FENCE, OrderKey, REMAINS, Report};
 
 #[test]
@@ -101,24 +101,19 @@ fn a_failed_monitor_is_written_beside_its_operation_and_a_recovery_into_it() {
 /// OCF 1.1: 190 is a success of a service that may fail soon, 191 the same of a promoted instance.
 #[test]
 fn a_degraded_service_has_not_failed() {
-    for (level, fails) in [(VERSION, false), (3, true)] {
-        let steps = [step("db_start_0", "n1", &[]), step("db_monitor_10000", "n1", &[0])];
-        let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
-        let replicas = std::mem::take(&mut rig.replicas).into_iter();
-        rig.replicas = replicas.map(|replica| replica.founded_at(level)).collect();
-        rig.plan();
-        rig.report("n1", (1, 1), 0).unwrap();
-        rig.report("n1", (1, 2), 190).unwrap();
-        let progress = if fails { Progress::Failed } else { Progress::Done };
-        assert_eq!(rig.transition().progress(1), progress);
-        for (sequence, code) in [(3, 0), (4, 190)] {
-            let report = monitor_report(sequence, (1, 2), code);
-            rig.apply(Command::Report { node: "n1".into(), journal: 10, report }).unwrap();
-        }
-        let cib = rig.cluster().cib();
-        let count = attributes::transient(cib, "n1", "fail-count-db#monitor_10000");
-        assert_eq!(count.is_some(), fails, "level {level}");
+    let steps = [step("db_start_0", "n1", &[]), step("db_monitor_10000", "n1", &[0])];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
+    rig.plan();
+    rig.report("n1", (1, 1), 0).unwrap();
+    rig.report("n1", (1, 2), 190).unwrap();
+    assert_eq!(rig.transition().progress(1), Progress::Done);
+    for (sequence, code) in [(3, 0), (4, 190)] {
+        let report = monitor_report(sequence, (1, 2), code);
+        rig.apply(Command::Report { node: "n1".into(), journal: 10, report }).unwrap();
     }
+    let cib = rig.cluster().cib();
+    let count = attributes::transient(cib, "n1", "fail-count-db#monitor_10000");
+    assert_eq!(count, None);
 }
 
 #[test]
@@ -233,7 +228,7 @@ fn what_is_removed_after_a_cleanup_is_stopped_whatever_result_came_between() {
     ];
     for (action, code) in actions.into_iter().flat_map(|action| [(action, 0), (action, 1)]) {
         let mut rig =
-            upgraded(vec![graph(&[step("db_start_0", "n1", &[]), step(action, "n1", &[0])])]);
+            with_plans(vec![graph(&[step("db_start_0", "n1", &[]), step(action, "n1", &[0])])]);
         rig.plan();
         rig.report("n1", (1, 1), 0).unwrap();
         let what =
@@ -277,35 +272,25 @@ fn the_last_result_of_a_given_up_action_is_recorded_late() {
 }
 
 #[test]
-fn what_remains_is_passed_over_until_every_controller_understands_it() {
-    for (level, understood) in [(2, false), (3, true)] {
-        let policy = Scripted::new(Vec::new());
-        let mut rig = Rig::ready(&policy);
-        for cluster in &mut rig.replicas {
-            let earlier = std::mem::replace(cluster, Cluster::new("test", 3, policy.clone()));
-            *cluster = earlier.founded_at(level);
-        }
-        let mut report = monitor_report(1, (1, 1), 0);
-        (report.resource, report.task, report.interval_ms) = ("db".into(), REMAINS.into(), 0);
-        report.outcome.output = r#"{"task":"start","parameters":[["ip","10.0.0.1"]],"agent":
+fn what_remains_gets_a_history_and_a_plan() {
+    let policy = Scripted::new(Vec::new());
+    let mut rig = Rig::ready(&policy);
+    let mut report = monitor_report(1, (1, 1), 0);
+    (report.resource, report.task, report.interval_ms) = ("db".into(), REMAINS.into(), 0);
+    report.outcome.output = r#"{"task":"start","parameters":[["ip","10.0.0.1"]],"agent":
             {"class":"ocf","provider":"heartbeat","kind":"IPaddr2"}}"#
-            .into();
-        let (node, journal) = ("n1".into(), 10);
-        let command = Command::Report { node, journal, report };
-        rig.apply(command).unwrap();
-        let cib = rig.cluster().cib();
-        let history = status::resource_history(cib, "n1", "db");
-        let found = history.map(|_| rig.cluster().wanted().unwrap().to_owned());
-        assert_eq!(found.is_some(), understood, "{found:?}");
-    }
+        .into();
+    let (node, journal) = ("n1".into(), 10);
+    let command = Command::Report { node, journal, report };
+    rig.apply(command).unwrap();
+    let cib = rig.cluster().cib();
+    let history = status::resource_history(cib, "n1", "db");
+    assert!(history.is_some() && rig.cluster().wanted().is_some());
 }
 
-/// Replicas whose controllers all understand the commands of this version.
-pub(super) fn upgraded(graphs: Vec<Graph>) -> Rig {
-    let mut rig = Rig::ready(&Scripted::new(graphs));
-    let replicas = std::mem::take(&mut rig.replicas).into_iter();
-    rig.replicas = replicas.map(|replica| replica.founded_at(VERSION)).collect();
-    rig
+/// Replicas with a leader and two nodes, whose plans have these graphs.
+pub(super) fn with_plans(graphs: Vec<Graph>) -> Rig {
+    Rig::ready(&Scripted::new(graphs))
 }
 
 /// A plan that does this to n2.
@@ -318,7 +303,7 @@ fn fencing(action: &str) -> Graph {
 
 #[test]
 fn a_node_that_was_let_in_is_here_and_known_to_be() {
-    let mut rig = upgraded(vec![fencing("on")]);
+    let mut rig = with_plans(vec![fencing("on")]);
     rig.plan();
     rig.report("n1", (1, 1), 0).unwrap();
     let cluster = rig.cluster();
@@ -330,7 +315,7 @@ fn a_node_that_was_let_in_is_here_and_known_to_be() {
 
 #[test]
 fn a_node_is_unfenced_again_after_a_second_executor_has_fenced_it_late() {
-    let mut rig = upgraded(vec![fencing("off"), fencing("on"), graph(&[]), graph(&[])]);
+    let mut rig = with_plans(vec![fencing("off"), fencing("on"), graph(&[]), graph(&[])]);
     let is_unfenced =
         |rig: &Rig| attributes::transient(rig.cluster().cib(), "n2", "#node-unfenced").is_some();
     rig.plan();
@@ -348,7 +333,7 @@ fn a_node_is_unfenced_again_after_a_second_executor_has_fenced_it_late() {
 
 #[test]
 fn a_late_failure_of_an_unfencing_does_not_hide_the_success_of_the_next_one() {
-    let mut rig = upgraded(vec![fencing("on"), fencing("on")]);
+    let mut rig = with_plans(vec![fencing("on"), fencing("on")]);
     rig.plan();
     rig.plan();
     rig.report("n1", (2, 1), 0).unwrap();
@@ -358,7 +343,7 @@ fn a_late_failure_of_an_unfencing_does_not_hide_the_success_of_the_next_one() {
 
 #[test]
 fn fencing_that_fails_again_and_again_waits_for_something_to_happen() {
-    let mut rig = upgraded(vec![fencing("off"); 30]);
+    let mut rig = with_plans(vec![fencing("off"); 30]);
     // Ten times by each of the others.
     let others = u64::try_from(rig.cluster().nodes().len()).unwrap() - 1;
     for number in 1..=10 * others {
@@ -396,18 +381,16 @@ fn what_an_old_plan_did_to_a_service_that_was_removed_does_not_hide_it() {
 
 #[test]
 fn a_plan_goes_on_after_a_failed_notification() {
-    for (level, goes_on) in [(5, false), (VERSION, true)] {
-        let start = step("db_start_0", "n1", &[]);
-        let steps = [step("db_notify_0", "n1", &[2]), step("db_stop_0", "n1", &[0]), start];
-        let mut rig = Rig::ready_at(level, &Scripted::new(vec![graph(&steps)]));
-        rig.plan();
-        rig.report("n1", (1, 3), 0).unwrap();
-        rig.report("n1", (1, 1), 1).unwrap();
-        assert!(matches!(rig.events[0], What::Done { expected: false, .. }), "it is logged");
-        assert_eq!(rig.ready_actions() == [2], goes_on);
-        assert_eq!(rig.cluster().wanted().is_none(), goes_on);
-        assert_eq!(rig.cluster().cib().to_xml().contains(r#"rc-code="1""#), !goes_on);
-    }
+    let start = step("db_start_0", "n1", &[]);
+    let steps = [step("db_notify_0", "n1", &[2]), step("db_stop_0", "n1", &[0]), start];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
+    rig.plan();
+    rig.report("n1", (1, 3), 0).unwrap();
+    rig.report("n1", (1, 1), 1).unwrap();
+    assert!(matches!(rig.events[0], What::Done { expected: false, .. }), "it is logged");
+    assert_eq!(rig.ready_actions(), [2]);
+    assert_eq!(rig.cluster().wanted(), None);
+    assert!(!rig.cluster().cib().to_xml().contains(r#"rc-code="1""#));
 }
 
 #[test]
@@ -422,14 +405,12 @@ fn a_notification_without_a_result_is_planned_again() {
 
 #[test]
 fn a_plan_follows_the_deletion_of_a_history() {
-    for (level, follows) in [(5, false), (VERSION, true)] {
-        let steps = [step("db_delete_0", "n1", &[]), step("web_start_0", "n1", &[0])];
-        let mut rig = Rig::ready_at(level, &Scripted::new(vec![graph(&steps)]));
-        rig.plan();
-        rig.report("n1", (1, 1), 0).unwrap();
-        assert_eq!(rig.transition().aborted, None);
-        assert_eq!(rig.cluster().wanted().is_some(), follows);
-    }
+    let steps = [step("db_delete_0", "n1", &[]), step("web_start_0", "n1", &[0])];
+    let mut rig = Rig::ready(&Scripted::new(vec![graph(&steps)]));
+    rig.plan();
+    rig.report("n1", (1, 1), 0).unwrap();
+    assert_eq!(rig.transition().aborted, None);
+    assert!(rig.cluster().wanted().is_some());
 }
 
 #[test]

@@ -9,7 +9,6 @@ use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::command::VERSION;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status::{self, base_name};
 
@@ -44,7 +43,7 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
     });
     let of_node = |(node, state)| {
         let running = status::histories(cib, state).filter(|(_, history)| {
-            status::Presence::of(cib, *history, VERSION).role() != Role::Stopped
+            status::Presence::of(cib, *history).role() != Role::Stopped
                 && cib.attr(*history, "class") != Some("stonith")
         });
         running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::{Command, Entry};
-use crate::cluster::testing::{Scripted, cluster_step, graph, step};
+use crate::cluster::testing::{Scripted, cluster_step, graph, node_up, step};
 
 /// Devices in document order: one with a list, one with a map, one for all.
 const CIB: &str = r#"<cib><configuration><crm_config/>
@@ -21,12 +21,7 @@ const CIB: &str = r#"<cib><configuration><crm_config/>
 fn cluster(online: &[&str]) -> Cluster {
     let mut cluster = Cluster::new("test", 3, Scripted::new(Vec::new()) as Arc<_>);
     let mut commands = vec![Command::ReplaceConfig { expected: None, cib: CIB.into() }];
-    commands.extend(online.iter().map(|node| Command::NodeUp {
-        node: (*node).to_owned(),
-        journal: 1,
-        incarnation: 1,
-        acknowledged: 0,
-    }));
+    commands.extend(online.iter().map(|node| node_up(node, 1, 1)));
     for (index, command) in (1..).zip(commands) {
         let entry = Entry { at: 1, request: None, command };
         cluster.apply(index, entry).outcome.unwrap();

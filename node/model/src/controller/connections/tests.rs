@@ -395,7 +395,6 @@ fn a_remote_node_that_cannot_be_unfenced_holds_up_no_other_one() {
     let mut sim = upgraded(&cib(&REMOTE.replace(r#"type="fence_story"/>"#, disk), ""));
     sim.boot("n4", 1);
     sim.play();
-    sim.name_tenure("n4");
     sim.power_off("n4");
     sim.pass_time(6_000);
     sim.play();

@@ -4,9 +4,12 @@ use lockstep_base::moment::Moment;
 
 use super::*;
 use crate::cluster::command::{Entry, VERSION};
-use crate::cluster::testing::{CIB, Scripted, cluster_step, graph, next_plan, node_up, report};
+use crate::cluster::testing::{
+    CIB, Scripted, cluster_step, graph, next_plan, node_up, report, tenure_of,
+};
 use crate::controller::testing::settings;
 use crate::controller::{Input, Joined};
+use crate::orders::tenure::SignOff;
 use crate::orders::{ConnectionId, FENCE, FromExecutor, Report};
 use crate::sbd::Message;
 use crate::sbd::tests::Memory;
@@ -50,7 +53,9 @@ impl Machine {
     fn connect_executor(&mut self, incarnation: u64) {
         let now = Moment { monotonic_ms: self.now_ms, at: 1, utc_offset: 0 };
         self.controller.step(now, Input::Closed(ConnectionId(1))).unwrap();
-        let executor = Joined { node: "n2".into(), journal: 2, incarnation, acknowledged: 0 };
+        let tenure = tenure_of(incarnation);
+        let executor =
+            Joined { node: "n2".into(), journal: 2, incarnation, acknowledged: 0, tenure };
         self.controller.step(now, Input::Joined { connection: ConnectionId(1), executor }).unwrap();
     }
 
@@ -196,7 +201,9 @@ fn a_node_that_has_stopped_releases_its_watchdog_without_a_majority() {
     let now = Moment { monotonic_ms: machine.now_ms, at: 1, utc_offset: 0 };
     machine.controller.step(now, Input::Leave { node: "n2".into() }).unwrap();
     assert!(machine.feeds_after(4));
-    let goodbye = Input::Heard { connection: ConnectionId(1), message: FromExecutor::Leaving };
+    let tenant = machine.controller.peers["n2"].tenant();
+    let message = FromExecutor::SignedOff(SignOff::without_services(tenant));
+    let goodbye = Input::Heard { connection: ConnectionId(1), message };
     machine.controller.step(now, goodbye).unwrap();
     assert_eq!(machine.second(), [DiskAct::Release]);
 }

@@ -83,7 +83,6 @@ impl Retries {
             Command::ReplaceConfig { .. }
                 | Command::PatchConfig { .. }
                 | Command::Disable { .. }
-                | Command::NodeUp { .. }
                 | Command::Life { news: NodeNews::Hello { .. }, .. }
                 | Command::SetAttribute { .. }
                 | Command::Cleanup { .. }

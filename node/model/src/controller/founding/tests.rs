@@ -1,17 +1,16 @@
 use std::sync::Arc;
 
-use crate::cluster::command::{Command, VERSION};
-use crate::cluster::levels::versions::{FIRST, OLDEST_RUNNING};
+use crate::cluster::command::VERSION;
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{ByHand, Controller, Effect, Input, Patience};
 use crate::policy::Engine;
 use lockstep_base::moment::Moment;
 
-/// A group of three at this level. The second controller knows this version, and the third has not started.
-fn group(level: u16, version: u16) -> Sim {
+/// A new group of three. The second controller knows this version, and the third has not started.
+fn group(version: u16) -> Sim {
     let mut sim = Sim::of(3, move |settings| {
         let knows = if settings.id == 2 { version } else { VERSION };
-        Controller::new(settings, Arc::new(Engine)).of_versions(level, knows)
+        Controller::new(settings, Arc::new(Engine)).of_versions(0, knows)
     });
     sim.kill_controller(2);
     sim.upgrade();
@@ -21,7 +20,7 @@ fn group(level: u16, version: u16) -> Sim {
 }
 
 fn level_with(version: u16) -> u16 {
-    let sim = group(FIRST, version);
+    let sim = group(version);
     assert!(sim.leading().is_in_charge());
     sim.leading().cluster().versions().level()
 }
@@ -34,25 +33,6 @@ fn a_new_group_does_not_wait_for_a_founder_that_has_never_started() {
 #[test]
 fn a_new_group_does_not_leave_an_older_founder_behind() {
     assert_eq!(level_with(VERSION - 1), VERSION - 1);
-}
-
-#[test]
-fn a_leader_manages_nothing_beside_an_early_release_and_says_so() {
-    let early = OLDEST_RUNNING - 1;
-    for level in [FIRST, early] {
-        let sim = group(level, early);
-        assert!(!sim.leading().is_in_charge());
-        assert_eq!(sim.leading().retired_level(), Some(early));
-    }
-}
-
-#[test]
-fn a_group_with_early_data_runs_once_all_voters_are_upgraded() {
-    let mut sim = group(OLDEST_RUNNING - 1, VERSION);
-    assert!(!sim.leading().is_in_charge());
-    sim.commit(Command::Understands { controller: 3, version: VERSION });
-    assert!(sim.leading().is_in_charge());
-    assert_eq!(sim.leading().retired_level(), None);
 }
 
 #[test]

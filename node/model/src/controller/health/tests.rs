@@ -415,7 +415,6 @@ fn an_unsteady_node_is_emptied_unless_a_service_needs_it() {
 #[test]
 fn an_unsteady_node_stays_empty_after_a_boot() {
     let mut sim = started(CIB);
-    sim.name_tenure("n3");
     sim.play();
     set(&mut sim, "n3", UNSTEADY, Some("true"));
     sim.boot("n3", 2);
@@ -428,7 +427,6 @@ fn an_unsteady_node_stays_empty_after_a_boot() {
 #[test]
 fn an_operator_ends_the_standby_of_an_unsteady_node_while_it_is_away() {
     let mut sim = started(CIB);
-    sim.name_tenure("n3");
     sim.play();
     set(&mut sim, "n3", UNSTEADY, Some("true"));
     sim.power_off("n3");

@@ -168,14 +168,8 @@ impl Controller {
     /// The connected executors that are kept out for longer than a moment, by node. Only the leader knows all.
     pub fn exclusions(&self) -> BTreeMap<String, Exclusion> {
         let refused = self.peers.iter().filter_map(|(node, peer)| {
-            let exclusion = match self.cluster.occupancy().refusal_of(node, peer.tenant(), false)? {
-                Refusal::NameIsTaken => Exclusion::NameIsTaken,
-                Refusal::Ended if peer.tenure.is_none() && !self.cluster.is_held(node) => {
-                    Exclusion::Fenced
-                }
-                _ => return None,
-            };
-            Some((node.clone(), exclusion))
+            let refusal = self.cluster.occupancy().refusal_of(node, peer.tenant(), false)?;
+            (refusal == Refusal::NameIsTaken).then(|| (node.clone(), Exclusion::NameIsTaken))
         });
         let following = self.leading.iter().flat_map(|leading| &leading.nodes);
         let forgetful = following.filter(|(node, following)| {
@@ -194,8 +188,6 @@ pub enum Exclusion {
     NameIsTaken,
     /// Two machines of this name are running.
     TwoMachines,
-    /// Its process was fenced, and is of a version that cannot be told so.
-    Fenced,
     /// Its machine has not booted since its fencing, and its journal is from a backup.
     OldJournal,
 }
@@ -217,7 +209,7 @@ fn dismissal(
     services: Option<&Services>,
 ) -> Vec<Dismissal> {
     let node = &peer.executor.node;
-    let Some(life) = cluster.life(node).filter(|_| peer.tenure.is_some()) else {
+    let Some(life) = cluster.life(node) else {
         return Vec::new();
     };
     // No controller runs on a remote node, and the cluster connects to it again after its fencing.

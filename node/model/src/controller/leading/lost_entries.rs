@@ -64,7 +64,7 @@ impl Controller {
                         && (following.is_dismissed || !leading.arrivals.is_kept_out(node))
                 }
                 // No plan would wait for the answer of a node that has left, according to the log.
-                None => is_new && peer.tenure.is_some() && !knows(&self.cluster, &peer.executor),
+                None => is_new && !knows(&self.cluster, &peer.executor),
             }
         };
         self.peers.values().find(is_awaited).map(|peer| peer.executor.node.as_str())

@@ -64,9 +64,7 @@ impl Leading {
             let Expectation { stored, told } = &following.expectation;
             told.is_none() && stored.contains_key(resource)
         };
-        let is_ready = peers.get(target).is_some_and(|peer| {
-            peer.tenure.is_none() || self.nodes.get(target).is_some_and(expects)
-        });
+        let is_ready = peers.contains_key(target) && self.nodes.get(target).is_some_and(expects);
         (!is_ready).then_some(target)
     }
 
@@ -100,7 +98,7 @@ impl Controller {
             let services = expected.remove(node).unwrap_or_default();
             let Expectation { stored, told } = &mut following.expectation;
             if *told.as_ref().unwrap_or(stored) != services
-                && let Some(peer) = self.peers.get(node).filter(|peer| peer.tenure.is_some())
+                && let Some(peer) = self.peers.get(node)
                 // The log forgets the arrivals on a fenced node. Only its executor still knows what it has to stop.
                 && knows(&self.cluster, &peer.executor)
             {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::config::FEATURE_SET;
 use serde::{Deserialize, Serialize};
 
 use super::Leading;
@@ -140,8 +139,7 @@ impl Controller {
         let present = self.cluster.transition();
         let spans: Vec<_> = leading.spans(self.patience_ms()).collect();
         if spans.is_empty() && present.is_none_or(Transition::is_over) {
-            let feature_set = FEATURE_SET.to_owned();
-            return Some(Command::Plan { transition, utc_offset, feature_set });
+            return Some(Command::Plan { transition, utc_offset });
         }
         let age_ms = |since_ms: u64| now.monotonic_ms.saturating_sub(since_ms);
         let oldest_ms = spans.iter().map(|(_, span)| age_ms(span.since_ms)).max();

@@ -28,7 +28,7 @@ pub(super) struct Inquiry {
 pub(super) enum Answer {
     #[default]
     Awaited,
-    /// The executor follows a leader, or is of a version that does not know the question.
+    /// The executor follows a leader.
     Refused,
     Given(Inventory),
 }

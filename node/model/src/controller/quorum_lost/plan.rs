@@ -1,9 +1,8 @@
 //! Plans what a node without a quorum stops or demotes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use lockstep_base::moment::Moment;
-use lockstep_engine::config::{Agent, Variant};
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
@@ -19,7 +18,7 @@ use crate::cluster::view::unstoppable;
 use crate::cluster::{Cluster, status};
 use crate::edit::{nvpairs, option};
 use crate::orders::tenure::Services;
-use crate::orders::{AgentName, Inventory, KnownRole, Remains, Roles};
+use crate::orders::{Inventory, KnownRole, Roles};
 
 /// What a controller without a quorum knows about its node.
 pub(super) struct Situation<'a> {
@@ -30,8 +29,6 @@ pub(super) struct Situation<'a> {
     pub(super) roles: &'a Roles,
     /// Whether resources may have stopped without the log's knowledge, for example by a boot.
     pub(super) is_log_outdated: bool,
-    /// Whether the executor is told of each migration to this node before it begins.
-    pub(super) knows_migrations: bool,
 }
 
 impl Situation<'_> {
@@ -43,7 +40,7 @@ impl Situation<'_> {
         attempt: Attempt,
         now: Moment,
     ) -> Result<Steps, String> {
-        let Self { cluster, node, inventory, is_log_outdated, knows_migrations, .. } = *self;
+        let Self { cluster, node, inventory, is_log_outdated, .. } = *self;
         // A controller may have missed the first configuration, under which its executor has started services.
         let runs_nothing = inventory.is_none_or(|inventory| inventory.running.is_empty());
         if !cluster.is_configured() && runs_nothing && goal == Goal::Leave
@@ -53,23 +50,13 @@ impl Situation<'_> {
         }
         let mut cib = seen_from(cluster, node, now);
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
-        let mut may_have_arrived = BTreeMap::new();
-        if goal == Goal::Leave && !knows_migrations {
-            // A plan that this controller has missed may have sent them here, without an order for this executor.
-            may_have_arrived = migratable(&cib, node, time, is_log_outdated);
-            may_have_arrived
-                .retain(|name, _| inventory.is_none_or(|all| !all.running.contains_key(name)));
-            may_have_arrived.keys().for_each(|name| status::forget_resource(&mut cib, node, name));
-        }
         if goal == Goal::Leave {
             // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }
         let unblocked = inventory.map(|_| self.forget_blocked_stops(&mut cib, time));
         let running = inventory.iter().flat_map(|inventory| &inventory.running);
-        for (resource, remains) in
-            running.chain(&may_have_arrived).chain(unblocked.iter().flatten())
-        {
+        for (resource, remains) in running.chain(unblocked.iter().flatten()) {
             cluster.assume_role(&mut cib, node, resource, remains, self.role_of(resource));
         }
         if goal == Goal::Policy {
@@ -82,7 +69,7 @@ impl Situation<'_> {
         if (self.has_missed_plans() || !cluster.is_configured()) && lacks_fencing(&cib, time) {
             option::set(&mut cib, "fencing-enabled", "false");
         }
-        let graph = policy.plan(&cib, cluster.planned(), time, cluster.versions().level())?.graph;
+        let graph = policy.plan(&cib, cluster.planned(), time)?.graph;
         let has = |task| {
             let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
             actions.any(|action| action.to_task() == task && is_on(action, node))
@@ -99,8 +86,8 @@ impl Situation<'_> {
         // Only a probe tells the executor that a migration has arrived.
         let arriving =
             inventory.iter().flat_map(|it| &it.running).filter(|(_, it)| it.is_on_its_way());
-        let arriving = arriving.filter(|_| goal == Goal::Policy).map(|(name, _)| name.clone());
-        let may_have_arrived: BTreeSet<_> = may_have_arrived.into_keys().chain(arriving).collect();
+        let may_have_arrived: BTreeSet<_> =
+            arriving.filter(|_| goal == Goal::Policy).map(|(name, _)| name.clone()).collect();
         steps.probe_first(|resource| {
             trusted.is_some_and(|inventory| !inventory.running.contains_key(resource))
                 || may_have_arrived.contains(resource)
@@ -156,39 +143,6 @@ pub(super) fn seen_from(cluster: &Cluster, node: &str, now: Moment) -> Document 
     }
     cluster.assume_arrived(&mut cib, node);
     cib
-}
-
-/// The services that a plan could migrate to this node. Their state elsewhere says nothing, because it may be old. Nor
-/// does their state here, if the log is outdated.
-fn migratable(
-    cib: &Document,
-    node: &str,
-    now: Timestamp,
-    is_log_outdated: bool,
-) -> BTreeMap<String, Remains> {
-    let Some(Ok(read)) = guarded(|| lockstep_engine::Cluster::read(cib, now)) else {
-        return BTreeMap::new();
-    };
-    let state = &read.state;
-    let (mut here, mut movable) = (BTreeSet::new(), BTreeMap::new());
-    for (id, resource) in state.resources.enumerate() {
-        let mut active_on = state.resource_states[id].active_on.iter();
-        if !is_log_outdated && active_on.any(|on| state.nodes[*on].name == node) {
-            here.insert(&resource.config_id);
-        }
-        let may_migrate = resource.meta.allow_migrate && resource.connection_to.is_none();
-        if let Variant::Primitive(agent) = &resource.variant
-            && may_migrate
-            && resource.meta.managed
-        {
-            let Agent { class, provider, agent: kind } = agent.clone();
-            let agent = AgentName { class, provider, kind };
-            let remains = Remains { task: "start".to_owned(), agent, parameters: Vec::new() };
-            movable.insert(resource.config_id.clone(), remains);
-        }
-    }
-    movable.retain(|name, _| !here.contains(name));
-    movable
 }
 
 /// Without a quorum, a lost node cannot be fenced. The stops of its resources would never happen, and would hold back

@@ -25,6 +25,7 @@ fn follower(incarnation: u64, policy: Arc<dyn Policy>) -> Sim {
     let mut sim = Sim::follower(move |settings| {
         Controller::new(Settings { incarnation, ..settings }, policy.clone())
     });
+    sim.has_no_halves = true;
     sim.deliver(0, Input::Quorum { has: true });
     sim
 }
@@ -479,7 +480,7 @@ fn the_policy_waits_for_a_migration_that_is_on_its_way() {
     };
     assert_eq!(lose_quorum(&mut sim).0, ["monitor vm"]);
     assert_eq!(probe_says(&mut sim, ResultCode::NOT_RUNNING), none());
-    for _ in 0..ARRIVAL_MS / AGAIN_MS {
+    for _ in 1..ARRIVAL_MS / AGAIN_MS {
         assert_eq!(after(&mut sim, AGAIN_MS), none(), "it pauses");
     }
     assert_eq!(after(&mut sim, AGAIN_MS).0, ["monitor vm"]);

@@ -6,7 +6,8 @@ use super::Sim;
 use crate::cluster::NodeRecord;
 use crate::cluster::command::Command;
 use crate::cluster::plans::action::expected_code;
-use crate::controller::{Controller, Effect, Input, Joined, Patience, Settings};
+use crate::cluster::testing::{node_up, tenure_of};
+use crate::controller::{Controller, Effect, Input, Joined, Patience, Settings, TakeOverAnswer};
 use crate::orders::{
     ConnectionId, FromExecutor, OrderKey, OrderRefusal, Outcome, REMAINS, Report, ResultCode,
     Status, Stock, ToExecutor,
@@ -28,7 +29,13 @@ impl Sim {
 
     pub fn connect_stub(&mut self, node: &str) {
         let connection = self.open_link(0, node);
-        let executor = Joined { node: node.into(), journal: 1, incarnation: 1, acknowledged: 0 };
+        let executor = Joined {
+            node: node.into(),
+            journal: 1,
+            incarnation: 1,
+            acknowledged: 0,
+            tenure: tenure_of(1),
+        };
         self.deliver(0, Input::Joined { connection, executor });
     }
 
@@ -38,12 +45,12 @@ impl Sim {
     }
 
     pub fn commit_node_up(&mut self, node: &str, journal: u64, incarnation: u64) {
-        self.commit(Command::NodeUp { node: node.into(), journal, incarnation, acknowledged: 0 });
+        self.commit(node_up(node, journal, incarnation));
     }
 
     pub fn commit_plan(&mut self) {
         let transition = self.controller(0).cluster().planned() + 1;
-        self.commit(Command::Plan { transition, utc_offset: 0, feature_set: String::new() });
+        self.commit(Command::Plan { transition, utc_offset: 0 });
     }
 
     /// Commits the expected results of the plan in force, up to the first action with this task.
@@ -63,8 +70,11 @@ impl Sim {
         }
     }
 
-    /// The answer, if this effect asks a stub what runs.
+    /// The answer, if this effect asks a stub what runs, or the group about a take-over.
     pub(super) fn stub_answer(&self, effect: &Effect) -> Option<Input> {
+        if self.has_no_halves && matches!(effect, Effect::PrepareTakeOver { .. }) {
+            return Some(Input::TakeOver(TakeOverAnswer::NoHalves));
+        }
         let Effect::Tell { connection, message: ToExecutor::Alone { order } } = effect else {
             return None;
         };

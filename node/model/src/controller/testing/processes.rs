@@ -7,38 +7,33 @@ use crate::executor::{Executor, Identity, Input as ExecutorInput};
 use crate::orders::ConnectionId;
 
 impl Sim {
-    /// Starts or restarts the executor of a node, and connects it to all controllers.
+    /// Starts the executor of a node after a boot, and connects it to all controllers.
     pub fn boot(&mut self, node: &str, incarnation: u64) {
-        self.start_in_boot(node, incarnation, incarnation);
+        self.start_on(node, incarnation, Host { machine: 0, boot: incarnation });
     }
 
-    /// Restarts an executor that has named its tenure, without a boot of its machine.
+    /// Boots another machine with a copy of a node's disk, in place of that node.
+    pub fn boot_copy(&mut self, node: &str, incarnation: u64) {
+        self.start_on(node, incarnation, Host { machine: incarnation, boot: incarnation });
+    }
+
+    /// Restarts an executor without a boot of its machine.
     pub fn restart_executor(&mut self, node: &str, incarnation: u64) {
         let boot = self.nodes[node].executor.tenancy().map_or(0, |it| it.tenure.boot);
-        self.start_in_boot(node, incarnation, boot);
+        self.start_on(node, incarnation, Host { machine: 0, boot });
     }
 
-    fn start_in_boot(&mut self, node: &str, incarnation: u64, boot: u64) {
+    fn start_on(&mut self, node: &str, incarnation: u64, host: Host) {
         let earlier = self.links.iter().filter(|(_, (_, n))| n == node);
         let earlier: Vec<_> = earlier.map(|(id, (at, _))| (*id, *at)).collect();
         let tenancy = self.nodes.get(node).and_then(|old| old.executor.tenancy().cloned());
-        let executor = self.start_executor(node, incarnation);
-        if tenancy.is_some() {
-            executor.take_up(tenancy, Host { machine: 0, boot });
-        }
+        self.start_executor(node, incarnation).take_up(tenancy, host);
         (0..self.members.len()).for_each(|controller| self.connect(controller, node));
         // The end of the earlier process is only noticed now.
         for (connection, controller) in earlier {
             self.links.remove(&connection);
             self.deliver(controller, Input::Closed(connection));
         }
-    }
-
-    /// Makes a running executor name its tenure. Each of its later processes follows a boot.
-    pub fn name_tenure(&mut self, node: &str) {
-        self.disconnect(|_, n| n == node);
-        self.node_mut(node).executor.take_up(None, Host { machine: 0, boot: 0 });
-        (0..self.members.len()).for_each(|controller| self.connect(controller, node));
     }
 
     pub(super) fn start_executor(&mut self, node: &str, incarnation: u64) -> &mut Executor {
@@ -72,13 +67,10 @@ impl Sim {
         let executor = &mut self.node_mut(node).executor;
         executor.opened(connection);
         let Identity { node, journal, incarnation } = executor.identity().clone();
-        let tenure = executor.tenancy().map(|tenancy| tenancy.tenure);
-        let executor = Joined { node, journal, incarnation, acknowledged: executor.acknowledged() };
-        let input = match tenure {
-            Some(tenure) => Input::JoinedInTenure { connection, executor, tenure },
-            None => Input::Joined { connection, executor },
-        };
-        self.deliver(controller, input);
+        let tenure = executor.tenancy().expect("a started executor has a tenure").tenure;
+        let acknowledged = executor.acknowledged();
+        let executor = Joined { node, journal, incarnation, acknowledged, tenure };
+        self.deliver(controller, Input::Joined { connection, executor });
     }
 
     pub fn disconnect(&mut self, cut: impl Fn(usize, &str) -> bool) {

@@ -245,7 +245,7 @@ fn an_executor_that_keeps_ending_counts_as_lost_unless_nothing_would_fence_it() 
     ] {
         let mut sim = silent_with(cib, 5_000);
         let lost = (1..=10).find(|restart| {
-            sim.boot("n3", 1 + restart);
+            sim.restart_executor("n3", 1 + restart);
             is_lost_after(&mut sim, every_ms)
         });
         assert_eq!(lost, lost_at, "a restart every {every_ms} ms");

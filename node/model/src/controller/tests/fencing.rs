@@ -107,7 +107,6 @@ fn a_process_that_survives_its_fencing_never_joins_again() {
     let is_online = |sim: &Sim| sim.leading().cluster().nodes()["n3"].online;
     sim.pass_time(60_000);
     assert!(!is_online(&sim));
-    assert_eq!(sim.leading().exclusions(), [("n3".to_owned(), Exclusion::Fenced)].into());
     sim.boot("n3", 2);
     assert!(is_online(&sim));
 }
@@ -187,7 +186,6 @@ fn with_services() -> Sim {
 #[test]
 fn a_node_that_cannot_be_unfenced_holds_up_no_other_one() {
     let mut sim = with_services();
-    sim.name_tenure("n3");
     sim.power_off("n3");
     sim.pass_time(1_100);
     sim.play();
@@ -215,7 +213,6 @@ fn a_node_without_a_device_for_its_unfencing_holds_up_no_other_one() {
     let disabled = format!(r#"<nvpair id="t" name="target-role" value="Stopped"/>{provides}"#);
     for (old, new) in [(provides, disabled.as_str()), ("n1 n2 n3", "n1 n2")] {
         let mut sim = with_services();
-        sim.name_tenure("n3");
         sim.power_off("n3");
         sim.pass_time(1_100);
         sim.play();
@@ -269,7 +266,6 @@ fn a_node_with_a_service_is_not_fenced_while_it_may_still_be_unfenced() {
 fn an_unfencing_waits_while_a_slow_device_may_still_act() {
     let mut sim = with_unfencing();
     sim.play();
-    sim.name_tenure("n3");
     sim.power_off("n3");
     sim.pass_time(9_000);
     sim.play();
@@ -329,22 +325,6 @@ fn no_limit_holds_back_a_fencing() {
     sim.configure_as(CIB);
     ["n1", "n2", "n3"].iter().for_each(|node| sim.boot(node, 1));
     assert_eq!(sim.leading().under_way().count(), 2);
-}
-
-#[test]
-fn an_older_executor_is_only_unfenced_after_a_confirmation() {
-    let mut sim = with_services();
-    sim.power_off("n3");
-    sim.pass_time(1_100);
-    sim.play();
-    // It could be a copy.
-    sim.boot("n3", 2);
-    for is_confirmed in [false, true] {
-        sim.pass_time(5_000);
-        sim.play();
-        assert_eq!(sim.leading().cluster().nodes()["n3"].online, is_confirmed);
-        sim.propose(Command::ConfirmFenced { node: "n3".into() });
-    }
 }
 
 #[test]

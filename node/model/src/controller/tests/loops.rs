@@ -128,7 +128,6 @@ fn a_node_that_comes_up_while_it_is_being_fenced_is_fenced_once() {
 #[test]
 fn a_node_that_restarts_during_its_fencing_does_not_stay_online_while_it_waits() {
     let mut sim = settled();
-    sim.name_tenure("n3");
     sim.propose(Command::Fence { node: "n3".into(), action: None });
     sim.power_off("n3");
     sim.boot("n3", 2);
@@ -153,7 +152,6 @@ fn a_node_that_is_back_before_the_result_of_its_fencing_joins_after_it() {
 #[test]
 fn a_node_joins_only_after_each_connected_executor_has_ended_its_fencing() {
     let mut sim = settled();
-    sim.name_tenure("n3");
     sim.power_off("n3");
     sim.pass_time(1_100);
     let (first, order) = sim.fencing_of("n3").expect("a fencing");

@@ -4,7 +4,9 @@ use super::*;
 
 /// A machine that says that it is n1, on a connection that leads nowhere.
 fn second_n1(sim: &mut Sim, controller: usize) {
-    let executor = Joined { node: "n1".into(), journal: 1, incarnation: 9, acknowledged: 0 };
+    let tenure = Tenure { machine: 9, boot: 9, number: 1 };
+    let executor =
+        Joined { node: "n1".into(), journal: 1, incarnation: 9, acknowledged: 0, tenure };
     let connection = SECOND_N1;
     sim.deliver(controller, Input::Joined { connection, executor });
 }
@@ -31,8 +33,10 @@ fn a_second_machine_with_the_name_of_a_node_does_not_take_its_place() {
     sim.connect(0, "n1");
     sim.end("n1", "1:1", 0);
     assert!(is_first(&sim) && sim.planned() == 1);
-    // Nor when that is lost: it may run on.
+    // Nor when that is lost: it may run on. The second one was dismissed, and is started again.
     sim.power_off("n1");
+    sim.deliver(0, Input::Closed(SECOND_N1));
+    second_n1(&mut sim, 0);
     sim.pass_time(1_500);
     assert!(!sim.leading().cluster().nodes()["n1"].online);
     assert_eq!(
@@ -51,7 +55,7 @@ fn a_new_leader_takes_no_result_from_a_copy_before_it_has_refused_that() {
     let applied = |sim: &Sim| sim.leading().cluster().nodes()["n1"].applied;
     let before = applied(&sim);
     // The copy has the journal, and reports the second start as interrupted.
-    sim.boot("n1", 2);
+    sim.boot_copy("n1", 2);
     sim.log_is_slow = true;
     sim.elect(1);
     assert_eq!(sim.leading().exclusions()["n1"], Exclusion::NameIsTaken);
@@ -64,6 +68,9 @@ fn a_second_machine_is_the_node_once_the_first_one_left_in_order() {
     second_n1(&mut sim, 0);
     sim.pass_time(2_000);
     sim.power_off("n1");
+    // The second one was dismissed, and is started again.
+    sim.deliver(0, Input::Closed(SECOND_N1));
+    sim.boot_copy("n1", 9);
     sim.propose(Command::NodeLost { node: "n1".into(), incarnation: 1, clean: true });
     sim.pass_time(100);
     let record = &sim.leading().cluster().nodes()["n1"];
@@ -101,7 +108,7 @@ fn without_fencing_a_node_that_has_lost_its_journal_is_probed_before_any_recover
 }
 
 #[test]
-fn results_of_an_older_executor_count_although_their_numbers_were_used() {
+fn results_from_an_older_journal_count_although_their_numbers_were_used() {
     use crate::controller::testing::loops::{CIB, runs_on, started};
     let mut sim = started(&CIB.replace("start-failure-is-fatal", "fencing-enabled"));
     sim.upgrade();

@@ -5,7 +5,6 @@ use super::*;
 #[test]
 fn a_node_that_is_away_too_long_is_lost_and_its_return_is_news() {
     let mut sim = Sim::running(&[&[step("a_start_0", "n3", &[])], &[], &[]]);
-    sim.name_tenure("n3");
     sim.power_off("n3");
     sim.pass_time(900);
     assert!(sim.leading().cluster().nodes()["n3"].online);

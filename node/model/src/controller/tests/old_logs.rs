@@ -99,7 +99,9 @@ fn an_absence_is_trusted_beside_a_voter_that_has_not_booted_and_without_startup_
 fn an_absent_node_is_fenced_even_if_it_is_removed_or_unlisted_during_the_wait() {
     for is_removed in [true, false] {
         let mut sim = without_n3("");
-        let unlisting = sim.leading().cluster().unlisting("n3").unwrap();
+        let mut cib = sim.leading().cluster().cib().clone();
+        crate::cluster::status::unlist(&mut cib, "n3");
+        let unlisting = Command::ReplaceConfig { expected: None, cib: cib.to_xml().into() };
         reboot(&mut sim, &[0, 1]);
         sim.commit(if is_removed { Command::RemoveNode { node: "n3".into() } } else { unlisting });
         sim.run(JOIN_WAIT_MS);

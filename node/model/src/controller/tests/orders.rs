@@ -113,7 +113,8 @@ fn a_migration_limit_is_kept_on_both_nodes() {
     let others = [step("d_migrate-to_0", "n3", &[]), step("e_start_0", "n1", &[])];
     let mut limited = graph(&[&steps[..], &others].concat());
     limited.attributes.migration_limit = Some("1".into());
-    let ways = [("n1", "n2"), ("n3", "n1"), ("n2", "n3"), ("n3", "n2")];
+    // A migration waits until its target expects it, and n1 answers first.
+    let ways = [("n2", "n1"), ("n3", "n2"), ("n1", "n3"), ("n3", "n1")];
     for (synapse, (source, target)) in limited.synapses.iter_mut().zip(ways) {
         let action = &mut synapse.action;
         action.task = "migrate_to".into();

@@ -26,7 +26,6 @@ fn running() -> Sim {
         sim.boot(node, 1);
     }
     sim.upgrade();
-    sim.name_tenure("n1");
     settle(&mut sim);
     assert_eq!(places(&sim), ["db on n1"]);
     sim
@@ -127,8 +126,4 @@ fn a_rename_is_refused_while_it_is_not_safe() {
     sim.pass_time(500);
     sim.play_but("fence power");
     assert!(why(&sim, "pg").contains("n3 does not answer"), "{}", why(&sim, "pg"));
-
-    let older = Cluster::new("test", 1, Arc::new(Engine)).founded_at(6);
-    let refusal = older.check_rename(&[("db".into(), "pg".into())].into()).unwrap_err();
-    assert!(refusal.to_string().contains("needs level 7"));
 }

@@ -76,7 +76,6 @@ pub(super) fn run(Args { add, remove, file, dry_run }: &Args) -> Outcome {
 
 /// What `lockstep status` says about the network.
 pub(crate) async fn summary(client: &Client, verbose: bool) -> String {
-    // An older controller does not know this request.
     let Ok(answer) = client.links().await else { return String::new() };
     let lost_ms = answer.silence_ms.saturating_add(answer.node_lost_ms);
     let timer = format!(

@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn an_older_controller_leaves_the_level_and_all_versions_unknown() {
+    fn a_status_without_a_level_leaves_all_versions_unknown() {
         assert_eq!(text(&older_answer()).matches("unknown").count(), 3);
     }
 }

@@ -19,6 +19,7 @@ use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
 use crate::cli::shared::progress::spinner;
 use crate::cli::shared::review::{self, Changing};
+use crate::cli::shared::upgrade;
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// Number of pauses for which the controller may be away.
@@ -53,6 +54,9 @@ pub(super) fn run(Args { reboot, hook, cancel, changing }: Args) -> Outcome {
     let progress = live.ask(Client::restart_progress)?;
     if cancel {
         return give_up(&live, &request, &progress);
+    }
+    if let Some(steps) = upgrade::steps_for(&status) {
+        return Err(Failure::new(Exit::NotSafe, steps));
     }
     let all = Vec::from_iter(status.nodes.iter().map(|node| node.name.clone()));
     if live.is_dry_run() {

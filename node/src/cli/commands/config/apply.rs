@@ -115,7 +115,7 @@ fn message(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// A file has no history, and a controller of an earlier version ignores the message.
+/// A file has no history, and a leader may end between a change and its message.
 fn lacks_message(live: &Live, index: u64) -> bool {
     live.is_file()
         || live.ask(|client| client.config_history(0, None)).is_ok_and(|versions| {
@@ -275,7 +275,7 @@ impl Application<'_> {
         let changes = [rename::in_words(&names), in_words([&before, &cib], &secrets)].concat();
         own_schema.into_iter().for_each(|own| name_oldest_schema(&mut cib, own));
         let retirement = retire::needed(self.live, [present, &cib])?;
-        // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
+        // There is no preview if ACLs hide a part of the cluster.
         let preview = review::predict_whole(self.live, [present, &after], retirement.as_ref()).ok();
         Ok((
             Report { changes, preview, interventions },

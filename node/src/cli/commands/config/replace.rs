@@ -7,7 +7,6 @@ use lockstep_daemon::analysis::drill::with_configuration;
 use lockstep_daemon::server::http::MAX_CIB;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::{is_in_force, status};
 use lockstep_model::edit::keep::{dropped, keep};
 use lockstep_model::edit::runtime::{keep_agents_state, keep_node_modes};
@@ -55,7 +54,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         let report = match proposal.admit() {
             Ok(admitted) => {
                 let mut caused = Proposal::new_notes(&admitted, cib);
-                let after = with_configuration(cib, &admitted.for_level(VERSION));
+                let after = with_configuration(cib, &admitted.into_stored());
                 if changes_nothing(&live, cib, &after)? {
                     return Ok(Report::default());
                 }

@@ -33,7 +33,6 @@ pub(super) fn back(force: bool, dry_run: DryRun) -> Outcome {
         }
         _ => Failure::new(exit, message),
     })?;
-    units::ensure_own_names()?;
     let live = lockstep()?;
     if let Some(danger) = members::danger_to_quorum(&live.members()?, &config.node) {
         return Err(Failure::new(Exit::NotSafe, danger));
@@ -74,8 +73,8 @@ fn with_departed_nodes(
 ) -> Result<Document, Failure> {
     let mut missing = status::node_names(saved);
     missing.retain(|node| places::node(&cib, node).is_none());
-    let mut plans =
-        Vec::from_iter(live.ask(Client::brief_history)?.iter().map(|plan| plan.transition));
+    let history = live.ask(Client::brief_history)?.into_iter().filter(|plan| !plan.input_lost);
+    let mut plans = Vec::from_iter(history.map(|plan| plan.transition));
     plans.sort_unstable();
     while let Some(plan) = plans.pop().filter(|_| !missing.is_empty()) {
         let earlier = parse_cib(&live.ask(|client| client.plan_input(plan))?)?;

@@ -79,20 +79,6 @@ pub(super) fn end_overlap() -> Outcome {
         .map_err(|error| Failure::new(Exit::Io, format!("{MIGRATION}: {error}")))
 }
 
-/// Fails where Pacemaker's units mean Lockstep's: while that runs, and what Pacemaker had started,
-/// systemd cannot tell them apart again.
-pub(super) fn ensure_own_names() -> Outcome {
-    let known = systemctl(&["show", "--property=Names,ControlGroup", LOCKSTEP])?;
-    if !PACEMAKER.iter().any(|unit| known.contains(unit)) {
-        return Ok(());
-    }
-    let message = "`systemctl enable lockstep`, of an earlier version, has given Pacemaker's units to Lockstep. Type\n  \
-                   systemctl disable lockstep\n  \
-                   systemctl enable lockstep\n\
-                   restart the machine, and type this again";
-    Err(Failure::new(Exit::NotSafe, message))
-}
-
 /// What a system adds to the units that it starts: systemd ends them after that system.
 pub(super) struct Added {
     file: &'static str,

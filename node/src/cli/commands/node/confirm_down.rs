@@ -49,7 +49,6 @@ pub(crate) fn send(live: &Live, node: &str) -> Result<AppliedAnswer, Failure> {
 
 /// Waits until the cluster would have noticed that the node was switched off a moment ago.
 fn wait_for_loss(live: &Live, node: &str) -> Outcome {
-    // An older controller does not know this request.
     let timers = live.ask(Client::links).unwrap_or_default();
     let disconnected_ms = timers.silence_ms.saturating_add(MARGIN_MS);
     let lost_ms = disconnected_ms.saturating_add(timers.node_lost_ms);

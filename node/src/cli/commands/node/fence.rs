@@ -64,7 +64,7 @@ pub(crate) enum Request {
     Unnecessary,
     /// By the command at this index.
     Command(u64),
-    /// By the attribute `terminate`, which was set at this index. Groups below level 5 have no command for it.
+    /// By the attribute `terminate`, which was set at this index.
     Attribute(u64),
 }
 
@@ -101,10 +101,8 @@ impl<'l> Fencing<'l> {
         let request = FenceRequest { node: self.node.clone(), action };
         match self.live.send(|client| client.fence(&request)) {
             Ok(answer) => Ok(Request::Command(answer.index)),
-            // The group or this controller is too old, or ACLs permit only attributes.
-            Err(refused)
-                if matches!(refused.exit, Exit::Config | Exit::NoSuch | Exit::NoPermission) =>
-            {
+            // ACLs may permit only attributes.
+            Err(refused) if refused.exit == Exit::NoPermission => {
                 self.check_attribute_works(&status, action)?;
                 Ok(Request::Attribute(self.set_terminate(Some("true"))?))
             }

@@ -37,7 +37,7 @@ impl Incumbent for Release {
 
     async fn new_inputs(&mut self) -> Result<Vec<SavedPlan>, Failure> {
         let mut plans = self.client.brief_history().await?;
-        plans.retain(|plan| plan.transition > self.latest);
+        plans.retain(|plan| plan.transition > self.latest && !plan.input_lost);
         self.latest = plans.last().map_or(self.latest, |plan| plan.transition);
         Ok(plans.into_iter().map(SavedPlan).collect())
     }

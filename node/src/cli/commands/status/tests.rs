@@ -89,7 +89,7 @@ fn the_level_and_the_versions_are_only_in_the_verbose_text() {
     let newer = Status { level: Some(7), versions, ..status() };
     assert!(verbose(&newer).contains("\nLevel 7; n1 has version 8, n2 has version 7\n"));
     assert_eq!(text(&newer, &PLAIN), text(&status(), &PLAIN));
-    assert!(!verbose(&status()).contains("Level"), "an older controller does not report it");
+    assert!(!verbose(&status()).contains("Level"), "the status has no level");
 }
 
 #[test]

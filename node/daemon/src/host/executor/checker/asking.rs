@@ -45,7 +45,7 @@ async fn of_service(check: &Check, runner: &Runner) -> Option<Verdict> {
 }
 
 async fn of_device(check: &Check, device: &str, runner: &Runner, relay: &Relay) -> Option<Verdict> {
-    // An older controller grants no turns.
+    // A controller that does not answer holds no check up.
     let has_turn =
         async || ask(relay, PeerRequest::DeviceTurn(Some(device.to_owned()))).await != Some(false);
     let until =

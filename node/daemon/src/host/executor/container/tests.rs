@@ -108,13 +108,13 @@ async fn a_container_that_is_not_let_in_is_not_started() {
         let Some(ToController::Ask { number, .. }) = questions.recv().await else {
             panic!("a controller is asked");
         };
-        relay.answered(number, Answer::problem(404, "there is no such request"));
+        relay.answered(number, Answer::problem(403, "it is not a container"));
     };
     let containers = containers(home.path(), &relay);
     let (furnished, ()) = tokio::join!(containers.furnish(start(OPTIONS_OF_BUNDLE)), refuses);
     let outcome = furnished.expect_err("it is refused");
     assert_eq!(outcome.code, ResultCode::UNKNOWN_ERROR);
-    assert!(outcome.reason.contains("older version"), "{}", outcome.reason);
+    assert!(outcome.reason.contains("it is not a container"), "{}", outcome.reason);
 }
 
 #[test]

@@ -1,5 +1,4 @@
-//! Keeps the executors of removed machines out, and those of old releases. Their certificates are still valid, so TLS
-//! alone would accept them.
+//! Keeps the executors of removed machines out. Their certificates are still valid, so TLS alone would accept them.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +6,6 @@ use lockstep_consensus::tls::PublicKey;
 use lockstep_model::cluster::nodes::removal::Restriction;
 use tokio::sync::watch;
 
-use crate::analysis::assessment::Remark;
 use crate::host::fabric::Welcome;
 use crate::server::driver::{Asker, CoreHandle};
 
@@ -32,13 +30,6 @@ impl Applicant {
         self.passes(core.ask(move |view| view.cluster().restriction(&node)).await.flatten())
     }
 
-    /// Whether the log has this process as its node's executor.
-    pub(super) async fn has_joined(&self, core: &CoreHandle) -> bool {
-        let node = self.node.clone();
-        let known = core.ask(move |view| Some(view.cluster().nodes().get(&node)?.incarnation));
-        known.await.flatten() == Some(self.incarnation)
-    }
-
     /// The answer to its greeting, if the executor has to stay out.
     pub(super) async fn refusal(&self, core: &CoreHandle) -> Option<Welcome> {
         if self.is_admitted(core).await {
@@ -50,15 +41,6 @@ impl Applicant {
         }
         (!self.is_admitted(core).await).then_some(Welcome::Removed)
     }
-}
-
-/// The warning about an executor that names no tenure. One that has joined may stay, because its node would be fenced.
-pub(super) fn too_old(node: &str) -> Remark {
-    Remark::warning(
-        format!("The executor of {node} is from before 0.1.5"),
-        "it cannot join this cluster again",
-        format!("upgrade Lockstep on {node}, and restart it there"),
-    )
 }
 
 /// The key with which the present machine of a name has joined, if no other key is accepted.

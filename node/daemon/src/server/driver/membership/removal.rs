@@ -7,9 +7,6 @@ use lockstep_model::cluster::nodes::removal::Obstacle;
 use super::Membership;
 use crate::server::driver::{Asker, CoreHandle, SubmitError};
 
-/// Number of attempts to unlist a node while the configuration changes at the same time.
-const UNLIST_ATTEMPTS: usize = 5;
-
 /// The result of a removal.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Removed {
@@ -90,30 +87,10 @@ impl Membership {
 }
 
 impl CoreHandle {
-    /// Removes a node for good. While some controllers are too old for that, only takes it off the configuration.
+    /// Removes a node for good.
     pub(super) async fn remove_node(&self, node: &str) -> Result<(), String> {
-        let removed = match self.submit(Command::RemoveNode { node: node.to_owned() }).await {
-            Err(SubmitError::TooEarly(_)) => self.unlist(node).await,
-            other => other.map(drop),
-        };
+        let removed = self.submit(Command::RemoveNode { node: node.to_owned() }).await.map(drop);
         removed.map_err(|error| format!("cannot remove node '{node}': {error}"))
-    }
-
-    /// Takes a node off the configuration, unless it is online or has to be fenced.
-    async fn unlist(&self, node: &str) -> Result<(), SubmitError> {
-        let mut attempts = 0;
-        loop {
-            let name = node.to_owned();
-            let change = self.ask(move |view| view.cluster().unlisting(&name)).await;
-            let Some(change) = change.ok_or(SubmitError::Stopping)? else {
-                return Ok(());
-            };
-            attempts += 1;
-            match self.submit(change).await {
-                Err(SubmitError::Refused(_)) if attempts < UNLIST_ATTEMPTS => {}
-                other => return other.map(drop),
-            }
-        }
     }
 
     /// Lets the machine with this key use a name whose earlier node was removed, or which it `replaces`.

@@ -68,7 +68,6 @@ fn a_busy_node_that_cannot_be_unfenced_holds_up_no_service() {
 
 /// The device `by` fences it.
 fn lose_n2(sim: &mut Sim, by: &str) {
-    sim.name_tenure("n2");
     sim.play_but("");
     sim.power_off("n2");
     sim.services.retain(|(node, _)| node != "n2");
@@ -81,7 +80,6 @@ fn lose_n2(sim: &mut Sim, by: &str) {
 #[test]
 fn a_cut_off_does_not_count_once_a_later_plan_may_have_undone_it() {
     let mut sim = running(&cib("devices", "/a"));
-    sim.name_tenure("n2");
     sim.play_but("");
     sim.disconnect(|_, node| node == "n2");
     sim.pass_time(5_000);

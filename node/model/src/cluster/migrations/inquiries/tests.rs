@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::cluster::command::{Cleanup, Command, Entry, Lifetime, VERSION};
 use crate::cluster::migrations::{duplicates, marks};
 use crate::cluster::plans::action::{interval_ms, is_probe, meta};
-use crate::cluster::testing::{next_plan, node_up, with_tenure};
+use crate::cluster::testing::{next_plan, node_up};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 use crate::policy::Engine;
 
@@ -55,7 +55,7 @@ impl Hosts {
         };
         hosts.configure("");
         for (number, node) in (1..).zip(NODES) {
-            hosts.apply(with_tenure(node_up(node, number, number), &hosts.cluster));
+            hosts.apply(node_up(node, number, number));
         }
         assert_eq!(hosts.settle(), [""; 0]);
         hosts

@@ -33,8 +33,6 @@ pub(in crate::cluster::migrations) fn cib(device: &str, preferred: &str) -> Stri
 /// n2 is sending the guest to n3.
 pub(in crate::cluster::migrations) fn migrating(device: &str) -> Sim {
     let mut sim = upgraded(&cib(device, "n2"));
-    sim.name_tenure("n2");
-    sim.name_tenure("n3");
     sim.play_but("");
     sim.configure_as(&cib(device, "n3"));
     sim.play_but("migrate_to vm");

@@ -61,7 +61,6 @@ fn so_is_one_on_a_new_machine_of_that_name() {
     let mut sim = with_stray();
     sim.wipe("n3");
     sim.boot("n3", 2);
-    sim.name_tenure("n3");
     sim.propose(sim.leading().cluster().confirmation("n3".into()));
     assert_stops_stray_and_joins(&mut sim, 3);
 }

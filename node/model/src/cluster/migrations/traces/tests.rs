@@ -7,7 +7,7 @@ use lockstep_engine::graph::Graph;
 use super::*;
 use crate::cluster::command::{Command, Entry, VERSION};
 use crate::cluster::ledger::Role;
-use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step, with_tenure};
+use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step};
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 
@@ -75,7 +75,7 @@ impl Rig {
 
     fn up(&mut self, node: &str, incarnation: u64) {
         let journal = if node == "n1" { 1 } else { 2 };
-        self.apply(with_tenure(node_up(node, journal, incarnation), &self.cluster)).unwrap();
+        self.apply(node_up(node, journal, incarnation)).unwrap();
     }
 
     fn plan(&mut self) {

@@ -95,11 +95,9 @@ fn neither_an_old_configuration_nor_a_snapshot_undoes_a_removal() {
 
 #[test]
 fn only_a_replacement_restricts_a_name_that_was_never_removed() {
-    let mut rig = rig();
+    let rig = rig();
     assert_eq!(rig.cluster().admission("n2", NEW_KEY, false), None);
     assert!(rig.cluster().admission("n2", NEW_KEY, true).is_some());
-    let older = rig.replicas.remove(0).founded_at(4);
-    assert_eq!(older.admission("n2", NEW_KEY, true), None, "not every controller knows it");
 }
 
 #[test]

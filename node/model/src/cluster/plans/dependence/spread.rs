@@ -1,7 +1,6 @@
 //! Passes dependence from a part of a service to the related parts that have actions.
 //!
-//! A part is a whole service, or the instance of an independent clone on one node. Below level 7 there are no such
-//! instances, and every bond counts as an order.
+//! A part is a whole service, or the instance of an independent clone on one node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +9,6 @@ use lockstep_engine::task::Task;
 
 use super::relations::{Bond, Relations, Service, Visited};
 use super::{Input, ends_node, nodes};
-use crate::cluster::levels::feature::Feature;
 use crate::cluster::plans::action::{changes_role, meta};
 use crate::cluster::plans::urgency::{self, Urgency};
 
@@ -43,7 +41,6 @@ struct Work<'a> {
 
 pub(super) struct Spread<'a> {
     relations: &'a Relations<'a>,
-    is_by_node: bool,
     /// The clones whose instances do not depend on each other.
     independent: BTreeSet<String>,
     work: BTreeMap<Part<'a>, Work<'a>>,
@@ -66,7 +63,6 @@ impl<'a> Spread<'a> {
     ) -> Self {
         let mut spread = Self {
             relations,
-            is_by_node: Feature::DependsByNode.is_in(input.level),
             independent: BTreeSet::new(),
             work: BTreeMap::new(),
             urgent: BTreeSet::new(),
@@ -76,7 +72,7 @@ impl<'a> Spread<'a> {
         };
         let actions = || graph.synapses.iter().map(|synapse| &synapse.action);
         let mut services = actions().filter_map(|action| relations.service_of(action));
-        if spread.is_by_node && services.any(|service| relations.is_clone(service)) {
+        if services.any(|service| relations.is_clone(service)) {
             spread.independent = input.policy.independent_clones(input.cib, input.now);
         }
         let ranked = actions().zip(urgency::of_all(graph, Some(input.cib))).take(planned);
@@ -105,8 +101,7 @@ impl<'a> Spread<'a> {
     pub(super) fn dependents(&mut self, part: Part<'a>) -> Vec<Part<'a>> {
         let mut found = Vec::new();
         for bond in Bond::ALL {
-            let rule = if self.is_by_node { bond } else { Bond::Order };
-            let reached = match rule {
+            let reached = match bond {
                 // The instances at rest pass no dependence on, if the state is right about their clone.
                 Bond::Order | Bond::Supply if self.is_idle_clone(part.service) => {
                     let beside = self.beside(part, bond).into_iter();
@@ -116,7 +111,7 @@ impl<'a> Spread<'a> {
                 Bond::Preference if !self.is_carried(part) => Vec::new(),
                 Bond::Node | Bond::Preference => self.beside(part, bond),
             };
-            found.extend(reached.into_iter().filter(|other| self.has_to_wait(*other, rule)));
+            found.extend(reached.into_iter().filter(|other| self.has_to_wait(*other, bond)));
         }
         found
     }
@@ -168,14 +163,13 @@ impl<'a> Spread<'a> {
 
     /// The nodes of an action. In a guest, its host is one of them: a colocation with a bundle is about that host.
     fn places(&self, action: &'a GraphAction) -> impl Iterator<Item = &'a str> + use<'a> {
-        nodes(action).chain(meta(action, "physical_host").filter(|_| self.is_by_node))
+        nodes(action).chain(meta(action, "physical_host"))
     }
 
     fn add_planned(&mut self, action: &'a GraphAction, urgency: Urgency) {
         let task = action.to_task();
         let moves = changes_role(action) || task == Task::MigrateFrom;
-        let changes = if self.is_by_node { moves } else { task != Task::Notify };
-        let places = Vec::from_iter(self.places(action).filter(|_| changes));
+        let places = Vec::from_iter(self.places(action).filter(|_| moves));
         for part in self.all_parts_of(action) {
             let work = self.work.entry(part).or_default();
             work.nodes.extend(&places);

@@ -1,7 +1,6 @@
 use lockstep_engine::parse::Limits;
 
 use super::*;
-use crate::cluster::command::VERSION;
 use crate::cluster::testing::{Scripted, Step, cluster_step, graph, probe, pseudo, step};
 
 /// `a`, `b`, `c` and `hub` are services, `g1` and `g2` are members of one, and `t` is a tag for `a` and `b`.
@@ -19,23 +18,14 @@ fn cib(options: &str, constraints: &str) -> Document {
     Document::parse(text.as_bytes(), &Limits::default()).unwrap()
 }
 
-/// The last level at which all relations hold on all nodes.
-const RELEASED: u16 = 6;
-
-fn withheld(graph: &Graph, planned: usize, cib: &Document, level: u16) -> BTreeMap<u32, u32> {
-    let input = Input { cib, now: Timestamp::utc(0), level, policy: &Scripted::default() };
+fn withheld(graph: &Graph, planned: usize, cib: &Document) -> BTreeMap<u32, u32> {
+    let input = Input { cib, now: Timestamp::utc(0), policy: &Scripted::default() };
     find(graph, planned, input).withheld
 }
 
-/// The planned steps that go on while one action runs, at both levels.
+/// The planned steps that go on while one action runs.
 fn free(cib: &Document, running: Step, planned: &[Step]) -> Vec<&'static str> {
-    let free = free_at(VERSION, cib, running.clone(), planned);
-    assert_eq!(free, free_at(RELEASED, cib, running, planned));
-    free
-}
-
-fn free_at(level: u16, cib: &Document, running: Step, planned: &[Step]) -> Vec<&'static str> {
-    let withheld = withheld(&graph(&[planned, &[running]].concat()), planned.len(), cib, level);
+    let withheld = withheld(&graph(&[planned, &[running]].concat()), planned.len(), cib);
     let all = (0u32..).zip(planned);
     all.filter(|(at, _)| !withheld.contains_key(at)).map(|(_, step)| step.key).collect()
 }
@@ -116,9 +106,8 @@ fn a_colocation_holds_on_the_nodes_of_its_services() {
     ];
     for (case, (score, planned, is_free)) in cases.into_iter().enumerate() {
         let cib = cib("", &format!(r#"<rsc_colocation rsc="b" with-rsc="a" score="{score}"/>"#));
-        let free = |level| free_at(level, &cib, stop_of_a(), &planned).len();
-        assert_eq!(free(VERSION), if is_free { planned.len() } else { 0 }, "case {case}");
-        assert_eq!(free(RELEASED), 0, "case {case}");
+        let free = free(&cib, stop_of_a(), &planned).len();
+        assert_eq!(free, if is_free { planned.len() } else { 0 }, "case {case}");
     }
 }
 
@@ -131,9 +120,9 @@ fn a_preference_holds_back_no_move_that_would_hold_back_a_recovery() {
     );
     let leaves = |stop, start| [step(stop, "n1", &[]), step(start, "n3", &[])];
     let moves = [leaves("b_stop_0", "b_start_0"), leaves("hub_stop_0", "hub_start_0")].concat();
-    assert!(free_at(VERSION, &cib, stop_of_a(), &moves).is_empty());
+    assert!(free(&cib, stop_of_a(), &moves).is_empty());
     let with_recovery = [moves, vec![start("c_start_0")]].concat();
-    assert_eq!(free_at(VERSION, &cib, stop_of_a(), &with_recovery).len(), with_recovery.len());
+    assert_eq!(free(&cib, stop_of_a(), &with_recovery).len(), with_recovery.len());
 }
 
 #[test]
@@ -149,7 +138,7 @@ fn a_colocation_with_a_bundle_is_about_its_hosts() {
     for (host, is_withheld) in [("n2", true), ("n3", false)] {
         let mut graph = graph(&[start("b_start_0"), step("box-db_demote_0", "box-0", &[])]);
         graph.synapses[1].action.attributes.push(("CRM_meta_physical_host".into(), host.into()));
-        assert_eq!(withheld(&graph, 1, &cib, VERSION).contains_key(&0), is_withheld);
+        assert_eq!(withheld(&graph, 1, &cib).contains_key(&0), is_withheld);
     }
 }
 
@@ -165,7 +154,7 @@ fn a_clone_may_grow_beside_a_service_that_only_needs_the_instance_on_its_node() 
         ([before, with], "mount_start_0", false),
     ];
     for (constraints, key, is_free) in cases {
-        let free = free_at(VERSION, &cib("", &constraints.concat()), stop_of_a(), &[start(key)]);
+        let free = free(&cib("", &constraints.concat()), stop_of_a(), &[start(key)]);
         assert_eq!(free.len(), usize::from(is_free), "{key} with {constraints:?}");
     }
 }
@@ -243,6 +232,6 @@ fn the_connection_to_a_busy_remote_node_may_begin_but_not_end() {
     for (key, is_withheld) in [("hub_stop_0", true), ("hub_start_0", false)] {
         let mut graph = graph(&[step(key, "n1", &[]), step("a_start_0", "hub", &[])]);
         graph.synapses[1].action.router = Some("n1".into());
-        assert_eq!(withheld(&graph, 1, &cib("", ""), VERSION).contains_key(&0), is_withheld);
+        assert_eq!(withheld(&graph, 1, &cib("", "")).contains_key(&0), is_withheld);
     }
 }

@@ -93,6 +93,8 @@ fn lose_ends_of_migrations(mut sample: Sample) {
                 sim.end(way[0], &order, 1);
             }
             (0..2).for_each(|_| sim.play_but(""));
+            // No device fences a guest, but its services do not outlast the boot.
+            sim.services.retain(|(on, _)| on != way[lost]);
             sim.boot(way[lost], 99);
             (0..4).for_each(|_| sim.play_but(""));
             let case = format!("{way:?} {lost} {has_arrived} {is_abandoned} {n4}");
@@ -112,7 +114,6 @@ fn sign_off(sim: &mut Sim, node: &str) {
 /// end of the source.
 fn with_service_on_departed_target(leaves_first: bool) -> Sim {
     let (mut sim, _, on_n1) = migrating(REMOTE, ["n2", "n3", "n1"]);
-    sim.name_tenure("n3");
     sim.disconnect(|_, node| node == "n2");
     sim.pass_time(5_000);
     sim.play_failing(|_, operation| operation.task == "fence");

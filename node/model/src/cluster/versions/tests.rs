@@ -9,23 +9,12 @@ fn group(members: impl IntoIterator<Item = ControllerId>) -> Versions {
     versions
 }
 
-fn new_command() -> Command {
-    Command::ConfirmFenced { node: "n1".into() }
-}
-
 #[test]
-fn something_new_is_said_only_when_the_last_controller_is_upgraded() {
+fn the_level_rises_when_the_last_controller_is_upgraded() {
     let mut versions = group(1..=3);
     assert_eq!(versions.says(1, 2), None);
     assert_eq!(versions.says(3, 2), None);
-    let refused = versions.permit(&new_command()).unwrap_err();
-    assert_eq!(
-        refused.to_string(),
-        "not before every controller is upgraded: this needs version 2 of the commands, and \
-         up to version 1 only is known to controller 2. If the level is held, finish the upgrade first"
-    );
     assert_eq!(versions.says(2, 2), Some(2));
-    assert_eq!(versions.permit(&new_command()), Ok(()));
 }
 
 #[test]
@@ -56,8 +45,7 @@ fn the_level_jumps_to_what_the_oldest_member_knows() {
 }
 
 #[test]
-fn a_new_group_begins_as_the_first_release_did_and_rises_with_its_first_member() {
-    // A log from before says nothing about its first level, and must be read as it was written.
+fn a_new_group_rises_with_its_first_member() {
     let mut versions = Versions::default();
     assert_eq!(versions.level(), FIRST);
     versions.set_voters(BTreeSet::from([1]));

@@ -1,0 +1,186 @@
+//! The snapshots of 0.1.
+//!
+//! Layout 5 is that of the levels 2 to 4. Layouts 7, 8 and 9 each append what the levels 5, 6 and 7 have added. Layout 6
+//! is one of the others, compressed.
+
+use std::collections::BTreeMap;
+use std::io::{BufReader, Read};
+use std::sync::Arc;
+
+use bincode::{Decode, Encode};
+use flate2::bufread::ZlibDecoder;
+use lockstep_base::codec;
+
+use crate::cluster::changelog::{Changelog, Messages};
+use crate::cluster::fencing::loops::FencingLoops;
+use crate::cluster::fencing::records::Fencings;
+use crate::cluster::fencing::requests::RequestResults;
+use crate::cluster::ledger::Ledger;
+use crate::cluster::life::Life;
+use crate::cluster::migrations::arrivals::Arrivals;
+use crate::cluster::migrations::inquiries::Inquiries;
+use crate::cluster::migrations::senders::Senders;
+use crate::cluster::nodes::journals::LatestServices;
+use crate::cluster::nodes::old_log::LogAge;
+use crate::cluster::nodes::removal::Removal;
+use crate::cluster::nodes::renames::Renames;
+use crate::cluster::plans::agreement::Agreement;
+use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::history::{Endings, History};
+use crate::cluster::plans::policy::{Digest, Policy};
+use crate::cluster::plans::transition::Progress;
+use crate::cluster::rollout::Rollout;
+use crate::cluster::rotation::Rotation;
+use crate::cluster::snapshot::{OpenPlan, Saved, SnapshotError, malformed};
+use crate::cluster::tickets::Holders;
+use crate::cluster::versions::Versions;
+use crate::cluster::{Cluster, Leadership, NodeRecord};
+
+#[derive(Decode)]
+struct Layout5 {
+    name: String,
+    voters: u32,
+    index: u64,
+    time: i64,
+    cib: String,
+    is_configured: bool,
+    leadership: Option<Leadership>,
+    records: BTreeMap<String, NodeRecord>,
+    latest: Option<OldPlan>,
+    previous: Option<OldPlan>,
+    planned: u64,
+    wanted: Option<String>,
+    fencing_failures: BTreeMap<String, u32>,
+    agreement: Agreement,
+    history: History,
+    endings: Endings,
+    fencings: Fencings,
+    versions: Versions,
+    /// For each node, the last plan before its executor's process. Lives have replaced it.
+    joined_after: BTreeMap<String, u64>,
+    _last_plan_by_level: BTreeMap<u16, u64>,
+}
+
+/// The number of a plan, its digest, its progress, and why it was abandoned.
+type OldPlan = (u64, Digest, Vec<Progress>, Option<String>);
+
+#[derive(Default, Encode, Decode)]
+struct Layout7 {
+    fencing_loops: FencingLoops,
+    arrivals: Arrivals,
+    request_results: RequestResults,
+    removals: BTreeMap<String, Removal>,
+    changelog: Changelog,
+    rollout: Rollout,
+}
+
+#[derive(Default, Encode, Decode)]
+struct Layout8 {
+    lives: BTreeMap<String, Life>,
+    carried: [Vec<Carried>; 2],
+    rotation: Rotation,
+    inquiries: Inquiries,
+    senders: Senders,
+    latest_services: LatestServices,
+    ticket_holders: Holders,
+}
+
+#[derive(Default, Encode, Decode)]
+struct Layout9 {
+    ledger: Ledger,
+    log_age: LogAge,
+    messages: Messages,
+    renames: Renames,
+    strays: Arrivals,
+}
+
+/// Whether 0.1 has written this snapshot.
+pub fn is_old_snapshot(snapshot: &[u8]) -> bool {
+    matches!(snapshot, [5..=9, 0, ..])
+}
+
+/// Decodes a snapshot. The parts that its layout lacks are empty.
+fn decode(bytes: &[u8]) -> Result<(Layout5, Layout7, Layout8, Layout9), SnapshotError> {
+    let mut plain: Box<dyn Read> = match bytes {
+        [6, 0, compressed @ ..] => Box::new(BufReader::new(ZlibDecoder::new(compressed))),
+        _ => Box::new(bytes),
+    };
+    let mut layout = [0; 2];
+    plain.read_exact(&mut layout).map_err(malformed)?;
+    let lacking = match u16::from_le_bytes(layout) {
+        5 => codec::encode(&<(Layout7, Layout8, Layout9)>::default()),
+        7 => codec::encode(&<(Layout8, Layout9)>::default()),
+        8 => codec::encode(&Layout9::default()),
+        9 => Vec::new(),
+        other => return Err(malformed(format!("no release has written layout {other}"))),
+    };
+    codec::read(plain.chain(lacking.as_slice())).map_err(malformed)
+}
+
+/// The state in a snapshot. It lacks the open plans if today's engine does not repeat them.
+pub(super) fn restore(
+    name: &str,
+    bytes: &[u8],
+    policy: Arc<dyn Policy>,
+) -> Result<Cluster, SnapshotError> {
+    let (five, seven, eight, nine) = decode(bytes)?;
+    let open = |plan: Option<OldPlan>, carried| {
+        plan.map(|(number, digest, progress, aborted)| OpenPlan {
+            number,
+            digest,
+            progress,
+            aborted,
+            carried,
+        })
+    };
+    let [carried, carried_before] = eight.carried;
+    let open_plans = [open(five.latest, carried), open(five.previous, carried_before)];
+    let saved = Saved {
+        name: five.name,
+        voters: five.voters,
+        index: five.index,
+        leadership: five.leadership,
+        versions: five.versions,
+        cib: five.cib,
+        is_configured: five.is_configured,
+        time: five.time,
+        open_plans: Default::default(),
+        planned: five.planned,
+        wanted: five.wanted,
+        agreement: five.agreement,
+        history: five.history,
+        endings: five.endings,
+        records: five.records,
+        lives: eight.lives,
+        latest_services: eight.latest_services,
+        log_age: nine.log_age,
+        removals: seven.removals,
+        renames: nine.renames,
+        arrivals: seven.arrivals,
+        strays: nine.strays,
+        senders: eight.senders,
+        inquiries: eight.inquiries,
+        fencing_failures: five.fencing_failures,
+        fencings: five.fencings,
+        fencing_loops: seven.fencing_loops,
+        request_results: seven.request_results,
+        ledger: nine.ledger,
+        changelog: seven.changelog,
+        messages: nine.messages,
+        rollout: seven.rollout,
+        rotation: eight.rotation,
+        ticket_holders: eight.ticket_holders,
+    };
+    let mut cluster = Cluster::without_open_plans(name, saved, policy)?;
+    if cluster.nodes.lives.is_empty() {
+        cluster.derive_lives();
+        for (node, life) in &mut cluster.nodes.lives {
+            life.joined_after = five.joined_after.get(node).copied().unwrap_or(0);
+            life.resumed_after = life.joined_after;
+        }
+    }
+    if cluster.reopen(open_plans).is_err() || std::mem::take(&mut cluster.diverged_from_snapshot) {
+        (cluster.plans.transition, cluster.plans.previous) = (None, None);
+    }
+    Ok(cluster)
+}
