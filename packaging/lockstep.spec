@@ -75,6 +75,13 @@ cp %{tree}/doc/LICENSE %{tree}/licences/* %{buildroot}%{_datadir}/licenses/locks
 %post
 systemctl daemon-reload >/dev/null 2>&1 || :
 
+%triggerun -- lockstep < 0.2
+cat <<'END'
+Lockstep 0.1 keeps running, and 0.2 does not run beside it. Install this package on all machines, and then type
+"lockstep option set maintenance-mode=true --wait" once, and "systemctl restart lockstep" on each (workers: lockstep-executor).
+After "lockstep resource wait", when "lockstep status" shows all nodes: "lockstep option set maintenance-mode=false".
+END
+
 %preun
 # $1 is 0 when it is removed, 1 when it is upgraded: what runs goes on then.
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
