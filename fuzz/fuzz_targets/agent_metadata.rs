@@ -2,8 +2,9 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use lockstep_daemon::host::agent::{Device, Metadata, Operation, standard_input};
+use lockstep_daemon::host::agent::{Metadata, standard_input};
 use lockstep_engine::parse::{Document, ElementId};
+use lockstep_model::orders::{Device, Operation};
 
 fuzz_target!(|bytes: &[u8]| {
     let metadata = match Metadata::parse(bytes) {
@@ -32,7 +33,7 @@ fuzz_target!(|bytes: &[u8]| {
 /// A device whose parameters say nothing else gets its target in a parameter that its agent has,
 /// and as a node.
 fn plug(metadata: &Metadata) {
-    let agent = lockstep_daemon::host::agent::AgentName {
+    let agent = lockstep_model::orders::AgentName {
         class: "stonith".into(),
         provider: None,
         kind: "fence_x".into(),

@@ -9,13 +9,11 @@ use std::sync::Arc;
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
 use lockstep_daemon::host::agent::process::{Ended, Finished};
-use lockstep_daemon::host::agent::{
-    AgentName, Device, Metadata, Operation, lists, read_result, standard_input,
-};
-use lockstep_daemon::host::executor::{OrderKey, Report};
+use lockstep_daemon::host::agent::{Metadata, read_result, standard_input};
 use lockstep_fuzz::commands::hello;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::orders::{AgentName, Device, Operation, OrderKey, Report, lists};
 use lockstep_model::policy::Engine;
 
 #[derive(Debug, Arbitrary)]
@@ -78,7 +76,7 @@ fuzz_target!(|input: Input<'_>| {
 });
 
 /// A probe of a fresh cluster ends like that; the state can be saved and taken up again.
-fn record(operation: &Operation, outcome: lockstep_daemon::host::agent::Outcome) {
+fn record(operation: &Operation, outcome: lockstep_model::orders::Outcome) {
     let mut cluster = Cluster::new("fuzz", 1, Arc::new(Engine));
     let mut index = 0;
     let mut apply = |cluster: &mut Cluster, command| {

@@ -12,13 +12,13 @@ use lockstep_base::process::Process;
 use lockstep_consensus::log::folder::{Folder, FolderFile};
 use lockstep_consensus::log::memory::MemoryFolder;
 use lockstep_consensus::random::Random;
-use lockstep_daemon::host::agent::{AgentName, Operation, Outcome, ResultCode, Status};
 use lockstep_daemon::host::executor::journal::{Header, Journal, JournalError};
-use lockstep_daemon::host::executor::{
-    ConnectionId, Effects, Executor, FromExecutor, Identity, Input, Order, OrderKey, OrderRefusal,
-    Record, Report, RunId, ToExecutor, Work,
-};
+use lockstep_daemon::host::executor::{Effects, Executor, Identity, Input, Record, RunId};
 use lockstep_fuzz::few;
+use lockstep_model::orders::{
+    AgentName, ConnectionId, FromExecutor, Operation, Order, OrderKey, OrderRefusal, Outcome,
+    Report, ResultCode, Status, ToExecutor, Work,
+};
 
 #[derive(Debug, Arbitrary)]
 struct Story {

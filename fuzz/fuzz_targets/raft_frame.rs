@@ -12,10 +12,10 @@ use lockstep_consensus::message::Body;
 use lockstep_consensus::transport::frame::{
     self, Frame, FrameError, Hello, MAX_GREETING_BYTES, Refusal,
 };
-use lockstep_daemon::host::executor::{FromExecutor, ToExecutor};
 use lockstep_daemon::host::fabric::{FromController, ToController};
 use lockstep_fuzz::hostile::Hostile;
 use lockstep_model::cluster::command::Entry;
+use lockstep_model::orders::{FromExecutor, ToExecutor};
 
 #[derive(Debug, Arbitrary)]
 enum Input<'a> {

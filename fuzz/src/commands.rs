@@ -1,8 +1,6 @@
 //! Commands of the replicated state: the proposals of leaders, executors and operators.
 
 use arbitrary::Arbitrary;
-use lockstep_daemon::host::agent::{Outcome, ResultCode, Status};
-use lockstep_daemon::host::executor::{OrderKey, Report};
 use lockstep_model::cluster::command::{
     Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
     RolloutStep, RotationStep, Running, TicketChange, VERSION,
@@ -11,7 +9,7 @@ use lockstep_model::cluster::life::Spared;
 use lockstep_model::cluster::plans::action::is_switching_off;
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
-use lockstep_model::orders::{AgentName, Remains};
+use lockstep_model::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
 
 use crate::draft::{self, Draft, Edit};
 use crate::few;

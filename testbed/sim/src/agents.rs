@@ -11,12 +11,12 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use lockstep_base::process::Process as OsProcess;
-use lockstep_daemon::host::agent::{FENCE, Fencing, Operation, Outcome, ResultCode, Status};
 use lockstep_daemon::host::executor::{Input, RunId, StartRun};
 use lockstep_engine::parse::Document;
 use lockstep_model::edit::{self, nvpairs::Pairs};
-use lockstep_model::orders::fencing_report;
-use lockstep_model::orders::{Attempt, TARGET};
+use lockstep_model::orders::{
+    Attempt, FENCE, Fencing, Operation, Outcome, ResultCode, Status, TARGET, fencing_report,
+};
 use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;

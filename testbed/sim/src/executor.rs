@@ -3,15 +3,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use lockstep_daemon::host::agent::{Operation, Outcome};
 use lockstep_daemon::host::executor::journal::{Header, Journal, JournalError};
 use lockstep_daemon::host::executor::tenancy::{HeldConfirmation, Tenancy};
-use lockstep_daemon::host::executor::{
-    ConnectionId, Effects, Executor, Identity, Input, Record, StartRun, ToExecutor, Work,
-};
+use lockstep_daemon::host::executor::{Effects, Executor, Identity, Input, Record, StartRun};
 use lockstep_daemon::host::fabric::ToController;
 use lockstep_model::controller::Joined;
 use lockstep_model::orders::tenure::Dismissal;
+use lockstep_model::orders::{ConnectionId, Operation, Outcome, ToExecutor, Work};
 
 use super::bugs::Bug;
 use super::controller::CLUSTER;

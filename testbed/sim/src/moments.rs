@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use lockstep_consensus::random::Random;
-use lockstep_daemon::host::agent::{FENCE, Operation};
+use lockstep_model::orders::{FENCE, Operation};
 
 use super::faults::FAULTS;
 use super::operations::OPERATIONS;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_daemon::host::agent::{Outcome, ResultCode, Status};
+use lockstep_model::orders::{Outcome, ResultCode, Status};
 
 use super::agents::{AgentRun, RunNumber};
 use super::moments::Moment;

@@ -4,7 +4,8 @@
 //! that its agent reads of; a machine that has one left runs on.
 
 use lockstep_consensus::random::Random;
-use lockstep_daemon::host::agent::{Operation, standard_input};
+use lockstep_daemon::host::agent::standard_input;
+use lockstep_model::orders::Operation;
 
 use super::bugs::Bug;
 use super::world::{MachineId, World};

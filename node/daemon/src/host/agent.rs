@@ -34,6 +34,7 @@ use std::time::Duration;
 
 use lockstep_base::process::Process;
 pub use lockstep_engine::config::FEATURE_SET;
+use lockstep_model::orders::{AgentName, Fencing, Operation, Outcome, ResultCode, Status};
 
 use crate::host::config::Config;
 pub(crate) use check::Activity;
@@ -41,12 +42,6 @@ pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
 pub use ocf::read_result;
-
-// Programs look for these here.
-pub use lockstep_model::orders::{
-    AgentName, Attempt, Device, FENCE, Fencing, NoAgentName, Operation, Outcome, ResultCode,
-    Status, lists,
-};
 
 /// The settings of a node that its agents depend on.
 #[derive(Clone, Debug)]

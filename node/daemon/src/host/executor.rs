@@ -4,7 +4,7 @@
 //! and monitors continue, and the next leader is followed over its own connection. It promises:
 //!
 //! - **at most once**: an order is journaled durably before it runs and is known by its
-//!   [`OrderKey`]; a repeat is answered with the recorded result, never run again;
+//!   `OrderKey`; a repeat is answered with the recorded result, never run again;
 //! - **one leader**: a lower term than the highest seen is refused, also after a restart;
 //! - **one at a time**: orders for one resource run in the order in which they came;
 //! - **nothing lost**: a result is kept, and sent again, until the leader says that it is committed.
@@ -69,12 +69,6 @@ pub use keeper::cut_off;
 pub use lockstep_model::executor::tenancy;
 pub use lockstep_model::executor::{
     Effects, Executor, Identity, Input, Orphan, Record, RunId, StartRun,
-};
-
-// Programs look for these here.
-pub use lockstep_model::orders::{
-    ConnectionId, FromExecutor, Order, OrderKey, OrderRefusal, REMAINS, Remains, Report,
-    ToExecutor, Work,
 };
 
 /// Carries out `fencing-reaction` on a machine that was fenced, and is still running.

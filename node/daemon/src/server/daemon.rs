@@ -62,7 +62,7 @@ use crate::server::driver::certificates::Certificates;
 use crate::server::driver::links::Links;
 use crate::server::driver::membership::addresses;
 use crate::server::driver::withdrawal::Forwarded;
-use crate::server::driver::{core, proposer};
+use crate::server::driver::{CoreHandle, Membership, SubmitError, core, proposer};
 use crate::server::import::{self, Filter};
 use crate::server::report::wire::REPORTS;
 use crate::server::{http, report};
@@ -70,9 +70,6 @@ use crate::server::{http, report};
 pub use identity::{IdentityError, claim_new};
 pub use supervisor::ExecutorProgram;
 pub use upgrade::UPGRADE_STEPS;
-
-// Programs look for these here.
-pub use crate::server::driver::{CoreHandle, Membership, SubmitError, View};
 
 /// Time between two ticks of the core.
 const TICK: Duration = Duration::from_millis(50);

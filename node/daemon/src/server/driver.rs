@@ -42,9 +42,9 @@ mod watchdog;
 pub(crate) mod withdrawal;
 
 pub(crate) use freshness::{Asker, Behind};
-pub use handle::{CoreHandle, SubmitError};
-pub use membership::Membership;
-pub use report::View;
+pub(crate) use handle::{CoreHandle, SubmitError};
+pub(crate) use membership::Membership;
+pub(crate) use report::View;
 pub(crate) use silence::Silence;
 pub(crate) use status::{Audience, assessed};
 pub(crate) use take_over::NotByHand;

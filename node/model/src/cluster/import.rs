@@ -1,6 +1,6 @@
 //! Imports the data of the releases 0.1. No other module knows their snapshots and commands.
 //!
-//! Their logs have requests, and not outcomes. So the [tail](tail) behind a [snapshot](layouts) is applied with today's
+//! Their logs have requests, and not outcomes. So the [tail] behind a [snapshot](layouts) is applied with today's
 //! steps, under the old rules for what users have stored. The [end](handover) doubts everything else.
 //!
 //! Controllers have made their snapshots at different indexes, so their results could differ. Only a leader converts

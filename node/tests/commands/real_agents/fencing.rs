@@ -6,10 +6,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use lockstep_daemon::host::agent::{
-    Agents, FENCE, Operation, Outcome, ResultCode, Run, Services, Site,
-};
-use lockstep_model::orders::TARGET;
+use lockstep_model::orders::{FENCE, Operation, Outcome, ResultCode, TARGET};
+
+use lockstep_daemon::host::agent::{Agents, Run, Services, Site};
 
 /// Timeout for actions that are to end in time.
 const TIMEOUT_MS: u64 = 60_000;

@@ -1,10 +1,9 @@
 //! Defects that last until an operator repairs them, and the checks that find them.
 
-use lockstep_daemon::host::agent::{FENCE, Operation};
 use lockstep_model::checks::{Finding, REPORT, Report, Subject, Verdict};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::nodes::hidden_attributes;
-use lockstep_model::orders::TARGET;
+use lockstep_model::orders::{FENCE, Operation, TARGET};
 use serde::{Deserialize, Serialize};
 
 use super::super::grey::Grey;

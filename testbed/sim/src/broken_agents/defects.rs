@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lockstep_consensus::random::Random;
-use lockstep_daemon::host::agent::{Operation, Outcome, ResultCode, Status};
+use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 
 use super::super::cib::{Configuration, MISSPELT, Shape};
 use super::super::script::Choices;

@@ -1,6 +1,6 @@
 //! Agents that survive their kill, and what the executor's shell does about them (`host/executor/survivors.rs`).
 
-use lockstep_daemon::host::agent::{Operation, Outcome};
+use lockstep_model::orders::{Operation, Outcome};
 
 use super::super::bugs::Bug;
 use super::super::world::{Event, MachineId, World, note};

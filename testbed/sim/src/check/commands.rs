@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_daemon::host::agent::Operation;
 use lockstep_engine::config::{Variant, resolve};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
@@ -11,6 +10,7 @@ use lockstep_model::cluster::event::What;
 use lockstep_model::cluster::{Cluster, attributes, status, view};
 use lockstep_model::controller::Effect;
 use lockstep_model::edit;
+use lockstep_model::orders::Operation;
 
 use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, World};

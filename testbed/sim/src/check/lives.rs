@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_daemon::host::executor::{ConnectionId, FromExecutor};
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::life::Phase;
 use lockstep_model::cluster::status::{self, Offline};
 use lockstep_model::cluster::{Cluster, view};
 use lockstep_model::controller::Input;
+use lockstep_model::orders::{ConnectionId, FromExecutor};
 
 use super::super::cib::STATEFUL;
 use super::super::excuses::Excuse;

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_daemon::host::agent::FENCE;
-use lockstep_daemon::host::executor::{Order, OrderKey, REMAINS};
+use lockstep_model::orders::{FENCE, Order, OrderKey, REMAINS};
 
 use super::super::excuses::{Excuse, Excuses};
 use super::super::world::{MachineId, Process};

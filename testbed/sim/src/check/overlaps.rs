@@ -7,9 +7,9 @@ mod constraints;
 
 use std::collections::BTreeMap;
 
-use lockstep_daemon::host::agent::Operation;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_model::edit;
+use lockstep_model::orders::Operation;
 
 use self::constraints::must_wait;
 use super::super::agents::RunNumber;

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use lockstep_daemon::analysis::assessment::Assessment;
 use lockstep_daemon::analysis::problems::Problem;
 use lockstep_daemon::api::types::ResourceStatus;
-use lockstep_daemon::host::agent::{FENCE, Operation};
 use lockstep_engine::Severity;
 use lockstep_engine::task::Task;
 use lockstep_model::cluster::status;
+use lockstep_model::orders::{FENCE, Operation};
 
 use super::super::cib::{ACTION_TIMEOUT_S, FENCING_TIMEOUT_S, LONGEST_INTERVAL_S};
 use super::super::excuses::Excuse;

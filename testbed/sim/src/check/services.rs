@@ -1,6 +1,6 @@
 //! Checks that no service is active where it must not be, or ends without a reason.
 
-use lockstep_daemon::host::agent::Operation;
+use lockstep_model::orders::Operation;
 
 use super::super::cib::Limit;
 use super::super::excuses::Excuse;

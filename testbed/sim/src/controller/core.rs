@@ -1,12 +1,10 @@
 //! Wires the controller's core: what it hears, when it has time for that, and its effects.
 
 use lockstep_consensus::group::Input as GroupInput;
-use lockstep_daemon::host::agent::FENCE;
-use lockstep_daemon::host::executor::{FromExecutor, ToExecutor, Work};
 use lockstep_daemon::host::fabric::FromController;
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::{Effect, Input, Joined};
-use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::{ConnectionId, FENCE, FromExecutor, ToExecutor, Work};
 
 use super::super::bugs::Bug;
 use super::super::moments;

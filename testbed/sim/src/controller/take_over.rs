@@ -2,10 +2,10 @@
 
 use lockstep_consensus::group::takeover::{NoTakeOver, Prepared};
 use lockstep_consensus::group::{Input as GroupInput, Rejection};
-use lockstep_daemon::host::agent::{Outcome, ResultCode, Status};
-use lockstep_daemon::host::executor::{FromExecutor, Order, Report};
 use lockstep_model::controller::{Input, TakeOverAnswer};
-use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::{
+    ConnectionId, FromExecutor, Order, Outcome, Report, ResultCode, Status,
+};
 
 use super::super::world::{Event, MachineId, Part, World};
 use super::Open;

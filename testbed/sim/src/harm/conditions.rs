@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_daemon::host::agent::{Operation, Outcome, ResultCode, Status};
 use lockstep_daemon::host::executor::Input;
 use lockstep_model::cluster::command::{Command, Lifetime};
-use lockstep_model::orders::NEVER_ANSWERED;
+use lockstep_model::orders::{NEVER_ANSWERED, Operation, Outcome, ResultCode, Status};
 
 use super::story::{Ailment, SECOND_US, Trouble};
 use crate::broken_agents::Course;

@@ -4,7 +4,7 @@
 //! is the result. A fence resource's `start` only makes its device known to this node and `stop`
 //! forgets it; what proves that the device works is its `monitor`. Fencing itself is the task
 //! [`FENCE`] with the parameters of the device, the `action` and the target (`nodename`); a
-//! [`Fencing`] is several of them, one after the other, until the target is fenced.
+//! `Fencing` is several of them, one after the other, until the target is fenced.
 //!
 //! | file | question |
 //! |---|---|
@@ -33,7 +33,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_base::process::KillScope;
 use lockstep_model::orders::{
-    AgentName, Device, Operation, Outcome, ResultCode, Status, WATCHDOG_AGENT,
+    AgentName, Device, FENCE, Operation, Outcome, ResultCode, Status, WATCHDOG_AGENT,
 };
 use lockstep_model::sbd;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -45,9 +45,6 @@ use super::stand_in::nodes_of;
 use super::{Agent, Pending, Run, Site, power};
 pub use input::standard_input;
 use reach::Listed;
-
-// Programs look for these here.
-pub use lockstep_model::orders::{Attempt, FENCE, Fencing, TARGET, device};
 
 /// The folders in which fence agents are installed.
 const FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/bin"];

@@ -156,7 +156,7 @@ fn read(folder: &Path, resource: &str, name: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::agent::AgentName;
+    use lockstep_model::orders::AgentName;
 
     #[test]
     fn stored_values_are_listed_without_their_sums() {

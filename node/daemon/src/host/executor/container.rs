@@ -7,9 +7,10 @@
 use std::path::{Path, PathBuf};
 
 use lockstep_base::lock::{FolderLock, LockError};
+use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 
 use super::relay::Relay;
-use crate::host::agent::{Operation, Outcome, ResultCode, Site, Status};
+use crate::host::agent::Site;
 use crate::host::blocking::may_block;
 use crate::host::fabric::{Answer, Asked};
 use crate::host::security::guest;

@@ -17,14 +17,15 @@ use std::time::Duration;
 
 use lockstep_base::process::Process;
 use lockstep_model::checks::Demand;
+use lockstep_model::orders::{Operation, Outcome};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 
 use super::pid_files;
 use super::warnings::{Warning, Warnings};
+use crate::host::agent::Pending;
 use crate::host::agent::libvirt::{self, Hypervisor};
-use crate::host::agent::{Operation, Outcome, Pending};
 
 /// The longest time that the hypervisor gets for an answer, and the storage for a definition.
 const ANSWER_TIME: Duration = Duration::from_secs(5);

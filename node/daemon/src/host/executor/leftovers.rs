@@ -5,10 +5,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use lockstep_model::orders::{Operation, Outcome, ResultCode};
+
 use tokio::sync::watch;
 
 use super::logins::Logins;
-use crate::host::agent::{Agents, Operation, Outcome, Pending, ResultCode};
+use crate::host::agent::{Agents, Pending};
 
 /// Time that processes get to follow the stop of their service, and the pause between later looks.
 const LOOK_AFTER: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lockstep_base::clock::Clock;
 use lockstep_base::process::Process;
 use lockstep_model::executor::{Input, Orphan, Record, RunId, StartRun};
-use lockstep_model::orders::{FENCE, Order, Status, Work};
+use lockstep_model::orders::{FENCE, Operation, Order, Outcome, ResultCode, Status, Work};
 use tokio::sync::{broadcast, mpsc};
 
 use super::cancellation::{Agent, Cancel, Cancellable};
@@ -16,7 +16,7 @@ use super::logins::Logins;
 use super::shell::Event;
 use super::survivors::Survivors;
 use super::turns::Turns;
-use crate::host::agent::{Agents, Operation, Outcome, Pending, ResultCode, Run};
+use crate::host::agent::{Agents, Pending, Run};
 
 /// Number of starts that the checker may lag behind. It then only misses those that would end a finding early.
 pub(super) const STARTS_KEPT: usize = 256;

@@ -19,7 +19,7 @@ use lockstep_base::process::Process;
 use lockstep_model::checks::{Demand, Verdict, is_libvirt};
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input, RunId, StartRun};
-use lockstep_model::orders::OrderKey;
+use lockstep_model::orders::{Operation, OrderKey};
 use lockstep_model::watching::Watching;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -33,7 +33,7 @@ use self::local_faults::LocalFaults;
 use super::guests::{GuestRun, Guests};
 use super::leftovers::Force;
 use super::warnings::{Topic, Warning, Warnings};
-use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending, Operation};
+use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending};
 
 /// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
 const MAX_WAITING: usize = 1024;

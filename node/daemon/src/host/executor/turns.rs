@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use lockstep_model::orders::Operation;
+
 use tokio::sync::watch;
 use tokio::time::timeout;
-
-use crate::host::agent::Operation;
 
 /// Time for which a recurring operation lets a check go on. Otherwise a frequent monitor would never let one end.
 const PATIENCE: Duration = Duration::from_secs(5);

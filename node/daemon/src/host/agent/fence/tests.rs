@@ -3,6 +3,8 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use lockstep_model::orders::{Attempt, Fencing, TARGET};
+
 use super::*;
 use crate::host::agent::{Agents, Services};
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use lockstep_base::clock::Clock;
-use lockstep_model::orders::ConnectionId;
+use lockstep_model::orders::{AgentName, ConnectionId};
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::host::agent::{AgentName, Services};
+use crate::host::agent::Services;
 use crate::host::config::{Config, Timers};
 use crate::host::fabric::peer_request::{Decoded, PeerRequest};
 use crate::host::fabric::{Answer, ToController};

@@ -2,9 +2,11 @@
 //!
 //! libvirt sends the definition along, so the migration succeeds. The agent then fails, and calls the guest stopped.
 
+use lockstep_model::orders::{Outcome, ResultCode, Status};
+
 use super::GuestRun;
+use crate::host::agent::Pending;
 use crate::host::agent::libvirt::GuestState;
-use crate::host::agent::{Outcome, Pending, ResultCode, Status};
 
 impl GuestRun {
     pub(super) async fn arrive(&self, call: Pending<Outcome>) -> Outcome {

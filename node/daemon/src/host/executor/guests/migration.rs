@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_model::checks::Verdict;
+use lockstep_model::orders::{Outcome, ResultCode};
 use tokio::time::sleep;
 
 use super::GuestRun;
-use crate::host::agent::{Outcome, Pending, ResultCode};
+use crate::host::agent::Pending;
 use crate::host::executor::warnings::{Topic, Warning};
 
 /// Pause between two looks at the progress. Each change costs an entry in the log.

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use lockstep_base::process::Process;
 use lockstep_model::checks::Verdict;
+use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use super::{Guest, GuestRun};
+use crate::host::agent::Pending;
 use crate::host::agent::libvirt::{self, GuestState, VirshError};
-use crate::host::agent::{Operation, Outcome, Pending, ResultCode, Status};
 use crate::host::executor::pid_files;
 use crate::host::executor::warnings::{Topic, Warning};
 

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use lockstep_model::orders::{Outcome, ResultCode};
+
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::{Guest, GuestRun};
+use crate::host::agent::Pending;
 use crate::host::agent::libvirt::GuestState;
-use crate::host::agent::{Outcome, Pending, ResultCode};
 
 /// The longest time that a process gets to end by itself after its agent's stop.
 const GRACE: Duration = Duration::from_secs(5);

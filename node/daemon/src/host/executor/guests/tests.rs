@@ -4,10 +4,10 @@ use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use lockstep_model::checks::Verdict;
+use lockstep_model::orders::{ResultCode, Status};
 use tempfile::TempDir;
 
 use super::*;
-use crate::host::agent::{ResultCode, Status};
 
 /// Stands in for `virsh`. Each command is a script beside it, and leaves a file behind.
 const VIRSH: &str = "#!/bin/sh\ncd \"${0%/*}\"; : >\"$2.called\"; [ ! -e \"$2\" ] || . \"./$2\"\n";

@@ -1,9 +1,11 @@
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 
+use lockstep_model::orders::{Outcome, ResultCode, Status};
+
 use super::*;
+use crate::host::agent::Agents;
 use crate::host::agent::tests::{operation, site};
-use crate::host::agent::{Agents, Outcome, ResultCode, Status};
 use crate::host::executor::leftovers::{self, Force, Leftovers};
 
 /// A variable stands for the control group, which only root could change.

@@ -12,12 +12,13 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use lockstep_base::process::Process;
+use lockstep_model::orders::Operation;
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use tokio::io::Interest;
 use tokio::task::spawn_blocking;
 
 use super::pollable;
-use crate::host::agent::{Ending, Operation};
+use crate::host::agent::Ending;
 use crate::host::executor::{guests, pid_files};
 
 /// Upper bound on the processes that are watched for one run of an agent.
