@@ -398,8 +398,8 @@ mod tests {
         let credentials = Arc::new(files.credentials().expect("they fit"));
         let address = SocketAddr::from(([127, 0, 0, 1], 0));
         let peers = [(1, address)].into();
-        let fcontrollers = home.join("controller");
-        let config = RuntimeConfig::new("c", 1, address, peers, fcontrollers, credentials);
+        let folder = home.join("controller");
+        let config = RuntimeConfig::new("c", 1, address, peers, folder, credentials);
         let (group, events) = runtime::start(config).await.expect("a group");
         let (inbox, core) = mpsc::channel(8);
         let doorkeeper = Doorkeeper { cluster: "c".into(), files, timers: Timers::default() };
@@ -421,7 +421,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_what_every_controller_understands_is_proposed_for_another_one() {
-        let home = tempfile::tempdir().expect("a fcontrollers");
+        let home = tempfile::tempdir().expect("a folder");
         let (about, _core, mut events) = controller(home.path()).await;
         let leads = about.group.wait_for(|status| status.leader == Some(1));
         leads.await.expect("it runs");
@@ -431,10 +431,10 @@ mod tests {
         let command = Command::ConfirmFenced { node: "n1".into() };
         let good = Entry { at: 7, request: None, command };
         let good = good.encode();
-        let executors = [&u16::MAX.to_le_bytes(), &good[2..]].concat();
+        let newer = [&u16::MAX.to_le_bytes(), &good[2..]].concat();
         let torn = good[..good.len() - 1].to_vec();
         let proposes = async {
-            for (entry, is_taken) in [(executors, false), (torn, false), (good.clone(), true)] {
+            for (entry, is_taken) in [(newer, false), (torn, false), (good.clone(), true)] {
                 let proposal = ToController::Propose { number: 1, entry };
                 other.send.send(proposal).await.expect("it is connected");
                 let answer = other.receive.recv().await;
@@ -458,7 +458,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_ends_when_the_core_gives_it_up() {
-        let home = tempfile::tempdir().expect("a fcontrollers");
+        let home = tempfile::tempdir().expect("a folder");
         let (about, mut core, _events) = controller(home.path()).await;
         let (near, far) = tokio::io::duplex(1 << 10);
         let mut executor: Link<ToController, FromController> = Link::new(near, about.heartbeat);
