@@ -57,6 +57,8 @@ pub enum Meaning {
     /// The stop of this resource, whose deletion has not followed yet.
     StopForDeletion(String),
     RollingRestart,
+    /// The service of this deleted resource has left the cluster without a stop.
+    Release(String),
 }
 
 /// The changes, oldest first.
@@ -82,6 +84,9 @@ impl Change {
 
     /// `None` for the release of a hold.
     fn meaning(&self) -> Option<Meaning> {
+        if let Some(id) = self.differences.iter().find_map(Difference::released) {
+            return Some(Meaning::Release(id.to_owned()));
+        }
         let holds: Option<Vec<_>> = self.differences.iter().map(Difference::of_holds).collect();
         match holds {
             None => Some(Meaning::Edit),
@@ -240,6 +245,13 @@ impl Cluster {
     /// Gives the beginning of a rolling restart an entry, which its author then signs.
     pub(super) fn record_rollout(&mut self) {
         self.add_change(self.epoch(), Arc::default());
+    }
+
+    /// Gives the release of a service one entry, whatever the number of its nodes.
+    pub(super) fn record_release(&mut self, resource: &str) {
+        if self.changelog.iter().next_back().is_none_or(|latest| latest.index != self.index) {
+            self.add_change(self.epoch(), [Difference::of_release(resource)].into());
+        }
     }
 
     fn add_change(&mut self, from: Epoch, differences: Arc<[Difference]>) {

@@ -5,7 +5,8 @@
 //! 1. An order that starts, promotes or migrates a service needs a claim. [`Ledger::claim`] refuses one beyond the limit.
 //! 2. Evidence raises a claim.
 //! 3. Only proof lowers a claim, and only once no earlier order can undo that proof.
-//! 4. Nothing else changes it: no cleanup, configuration, expiry or failure.
+//! 4. Nothing else changes it: no cleanup, configuration, expiry or failure. The few [waivers](Ledger::waive) are asked
+//!    for by an operator or the configuration.
 //!
 //! An executor runs the orders for one service in turn, and refuses those of a plan once it has seen a later one. So a
 //! result ends all orders of earlier plans for its service on its node.
@@ -44,6 +45,8 @@ pub(crate) struct Claim {
     orders: Vec<OpenOrder>,
     /// The plan during which a migration to this node has ended unseen. Only later plans can prove anything.
     arrived_during: Option<u64>,
+    /// Whether it rests only on a failed probe. Nothing was ever ordered or seen.
+    is_suspicion: bool,
 }
 
 /// An order that may yet raise a claim.
@@ -118,6 +121,7 @@ impl Claim {
     fn lower(&mut self, role: Role, plan: u64) {
         if self.arrived_during.is_none_or(|arrived| arrived < plan) {
             (self.role, self.arrived_during) = (self.role.min(role), None);
+            self.is_suspicion = false;
         }
     }
 }
@@ -209,15 +213,28 @@ impl Ledger {
             Purpose::Send(source) => (Some(source.to_owned()), Role::ANY),
         };
         let order = OpenOrder { key: request.order, sender, role, is_in_doubt };
-        self.entry(request.service, request.node).orders.push(order);
+        let claim = self.entry(request.service, request.node);
+        claim.orders.push(order);
+        claim.is_suspicion = false;
     }
 
     /// Takes in evidence that a service may have a role on a node. Returns whether no claim had allowed for that.
     pub(crate) fn raise(&mut self, service: &str, node: &str, role: Role) -> bool {
         let claim = self.entry(service, node);
         let is_news = claim.highest_role() < role;
-        claim.role = claim.role.max(role);
+        (claim.role, claim.is_suspicion) = (claim.role.max(role), false);
         is_news
+    }
+
+    /// Takes in that the first probe of a service has failed on a node. An earlier claim stays as it is.
+    pub(crate) fn suspect(&mut self, service: &str, node: &str) {
+        let suspicion = Claim { role: Role::ANY, is_suspicion: true, ..Claim::default() };
+        self.0.entry(service.to_owned()).or_default().entry(node.to_owned()).or_insert(suspicion);
+    }
+
+    /// Whether only a failed probe says that a service may run on a node.
+    pub(crate) fn is_only_suspected(&self, service: &str, node: &str) -> bool {
+        self.get(service, node).is_some_and(|claim| claim.is_suspicion)
     }
 
     /// The same for an agent that has seen the service there. So no ended migration can bring it later.
@@ -298,7 +315,7 @@ impl Ledger {
         })
     }
 
-    /// The exception that a configuration can ask for: during this plan, a node counts as rid of a service without proof.
+    /// The exception that a configuration or an operator can ask for: during this plan, a node counts as rid of a service without proof.
     pub(crate) fn waive(&mut self, service: &str, node: &str, plan: u64) -> Ended {
         self.change(service, |claimed, claim| {
             if claimed == node {

@@ -27,10 +27,12 @@ pub(super) use configured::{configured_primitives, ensure_remote_node, listed, o
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
 pub(super) use digests::{Digests, restart_parameters};
 pub use history::failed_stops;
+pub(crate) use history::may_adopt;
 pub use history::suspects;
 pub(super) use history::{
-    Entry, agent_of, entries, final_failure, histories, history_or_trace, is_role_known, is_trace,
-    last_change_failed, leave_trace, remove_entries, renew_failure, suspect,
+    Entry, agent_of, entries, final_failure, histories, history_or_trace, is_cleaned_up,
+    is_role_known, is_trace, last_change_failed, leave_trace, note_cleanup, remove_entries,
+    renew_failure, suspect,
 };
 pub use history::{failed_at, forget_resource, has_result, resource_history};
 pub use node::has_left_in_order;
@@ -44,7 +46,7 @@ pub use node::{
     find_state, has_history, is_expected, is_missing, member_since, members, node_is_expected_down,
     node_is_gone, node_joined, node_left, renumber_states,
 };
-pub(super) use presence::{ABSENT, FailedStop, Presence, erase_entries, may_run};
+pub(super) use presence::{FailedStop, Presence, erase_entries, may_run};
 pub use renaming::rename;
 pub(super) use times::limit_times;
 pub(super) use transition_key::TransitionKey;

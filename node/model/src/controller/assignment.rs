@@ -5,8 +5,9 @@ use lockstep_engine::task::Task;
 
 use super::fencing;
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{interval_ms, meta};
-use crate::orders::{AgentName, FENCE, Operation, SENT_AS, Work};
+use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta};
+use crate::cluster::status;
+use crate::orders::{AgentName, FENCE, MAY_ADOPT, Operation, SENT_AS, Work};
 
 #[cfg(test)]
 mod tests;
@@ -52,6 +53,7 @@ pub fn of(action: &GraphAction, cluster: &Cluster, available: impl Fn(&str) -> b
         (GraphActionKind::Resource, _) => match operation(action) {
             Some(mut operation) => {
                 operation.parameters.extend(arrival(action, cluster));
+                operation.parameters.extend(adoption(action, cluster));
                 on_node(Work::Operate(operation))
             }
             None => Assignment::Impossible(format!("{} names no resource", action.key)),
@@ -71,6 +73,13 @@ fn arrival(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> 
     }
     let sent = cluster.migrations.sent_as(executor_of(action)?, &action.primitive.as_ref()?.id)?;
     Some((SENT_AS.to_owned(), sent.to_owned()))
+}
+
+/// The parameter that lets a probe take a service over, after an operator's cleanup.
+fn adoption(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> {
+    let (node, resource) = (executor_of(action)?, instance(action)?);
+    let is_asked = is_probe(action) && status::may_adopt(cluster.cib(), node, resource);
+    is_asked.then(|| (MAY_ADOPT.to_owned(), "true".to_owned()))
 }
 
 fn operation(action: &GraphAction) -> Option<Operation> {

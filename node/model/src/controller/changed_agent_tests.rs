@@ -172,7 +172,12 @@ fn what_was_removed_in_maintenance_is_stopped_after_it_though_it_was_cleaned_up(
     sim.configure_as(&cib(MAINTENANCE, NGINX));
     sim.configure_as(&cib(MAINTENANCE, ""));
     settle(&mut sim);
-    clean_up(&mut sim);
+    // Only a refresh that names it would release it.
+    for (resource, everything) in [(Some("web".to_owned()), false), (None, true)] {
+        sim.propose(Command::Cleanup {
+            what: Cleanup { resource, everything, ..Cleanup::default() },
+        });
+    }
     settle(&mut sim);
     assert_eq!(runs(&sim), ["n1 nginx"]);
     sim.configure_as(&cib("", ""));

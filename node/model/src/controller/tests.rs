@@ -2,6 +2,7 @@
 //! come and go. Nothing here waits.
 
 mod absence;
+mod cleanups;
 mod delays;
 mod dependence;
 mod fencing;

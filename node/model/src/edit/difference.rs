@@ -112,6 +112,17 @@ impl Difference {
         })
     }
 
+    /// Stands for a service that has left the cluster. Its resource was deleted before.
+    pub(crate) fn of_release(resource: &str) -> Self {
+        let (section, id) = ("status".to_owned(), resource.to_owned());
+        Self { section, id, before: None, after: None, position: None }
+    }
+
+    /// The resource, if this stands for such a release.
+    pub(crate) fn released(&self) -> Option<&str> {
+        (self.before.is_none() && self.after.is_none()).then_some(&self.id)
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.before.iter().chain(&self.after).map(String::len).sum()
     }

@@ -4,13 +4,14 @@
 //! was started with, not by what is configured today: another agent would say that nothing runs,
 //! and an address that was changed is still to be taken down as the old one. Pacemaker's
 //! executor knows that as long as it lives. This one knows it as long as its journal: a resource is
-//! held from the order that started it, or found it running, until it was stopped.
+//! held from the order that started it, or found it running, until it was stopped. Only an operator's
+//! cleanup hands it to [another agent](Recipient::Heir).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::orders::{
-    AgentName, FENCE, Operation, Order, OrderKey, Outcome, REMAINS, Remains, Report, ResultCode,
-    SENT_AS, SENT_FROM, Status, Work,
+    AgentName, FENCE, MAY_ADOPT, Operation, Order, OrderKey, Outcome, RELEASED, REMAINS, Remains,
+    Report, ResultCode, SENT_AS, SENT_FROM, Status, Work,
 };
 
 /// Number of plans after which a resource that does not run here is forgotten. The executor is not told when a resource is
@@ -38,6 +39,9 @@ pub(super) enum Recipient {
     /// The agent that started the resource, which is not the configured one. It is asked first whether the
     /// resource still runs. If not, the configured agent is asked.
     Holder,
+    /// The configured agent, which is not the holder, after an operator's cleanup. If it finds the service, it takes that
+    /// over. If not, the holder is asked.
+    Heir,
     /// None: the resource cannot be migrated, because the configured agent would not find it at its target.
     Nobody,
 }
@@ -186,6 +190,11 @@ impl Holdings {
     fn rename(&mut self, old: &str, new: &str) {
         self.absent.remove(old);
         let Some(mut holding) = self.held.remove(old) else { return };
+        if new == RELEASED {
+            self.unseen.remove(old);
+            self.before_boot.remove(old);
+            return;
+        }
         if let Work::Operate(operation) = &mut holding.order.work {
             new.clone_into(&mut operation.resource);
         }
@@ -307,9 +316,21 @@ impl Holdings {
             return Recipient::Final;
         }
         let asked = is_probe && (is_other || !own(held).eq(own(operation)));
+        if asked && self.holds(&operation.resource) && operation.parameter(MAY_ADOPT).is_some() {
+            return Recipient::Heir;
+        }
         let own = own(held).cloned().collect();
         hand_over(operation, held.agent.clone(), own);
         if asked { Recipient::Holder } else { Recipient::Final }
+    }
+
+    /// Holds a service by the agent and the parameters of a probe that has found it.
+    pub(super) fn adopt(&mut self, probe: &Operation) {
+        if let Some(Holding { order: Order { work: Work::Operate(held), .. }, .. }) =
+            self.held.get_mut(&probe.resource)
+        {
+            hand_over(held, probe.agent.clone(), own(probe).cloned().collect());
+        }
     }
 
     /// The monitor operation that asks the agent which started a resource whether it still runs.
@@ -387,7 +408,7 @@ fn started_by(operation: &Operation) -> Remains {
 /// Whether a resource runs after an operation; `None` if that says nothing new.
 fn after(operation: &Operation, outcome: &Outcome) -> Option<bool> {
     // There is no such agent: it cannot have done anything.
-    if matches!(outcome.status, Status::NotInstalled | Status::NotSupported) {
+    if outcome.status.lacks_agent() {
         return None;
     }
     let succeeded = outcome.code.effective() == ResultCode::OK;
@@ -408,13 +429,12 @@ fn has_missed_arrival(operation: &Operation, outcome: &Outcome) -> bool {
 
 fn says_impossible(outcome: &Outcome) -> bool {
     matches!(outcome.code, ResultCode::NOT_INSTALLED | ResultCode::INVALID_PARAMETER)
-        || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
+        || outcome.status.lacks_agent()
 }
 
 pub(super) fn says_stopped(outcome: &Outcome) -> bool {
     const STOPPED: [ResultCode; 2] = [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED];
-    STOPPED.contains(&outcome.code)
-        || matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
+    STOPPED.contains(&outcome.code) || outcome.status.lacks_agent()
 }
 
 /// Has an operation done by another agent, with the resource's own parameters as that one knows them.

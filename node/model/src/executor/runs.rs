@@ -6,7 +6,8 @@ use super::{
 };
 use crate::orders::tenure::Services;
 use crate::orders::{
-    Fencing, FromExecutor, Operation, Order, OrderKey, Outcome, Report, ResultCode, Status, Work,
+    Fencing, FromExecutor, MAY_ADOPT, Operation, Order, OrderKey, Outcome, RELEASED, Report,
+    ResultCode, Status, Work,
 };
 
 /// Pause after which a job that has to wait gets another turn, in milliseconds.
@@ -131,7 +132,9 @@ impl Executor {
             Work::Operate(operation) => {
                 let mut operation = operation.clone();
                 match self.holdings.assign(&mut operation) {
-                    Recipient::Holder => Turn::unordered(operation, Recipient::Holder),
+                    recipient @ (Recipient::Holder | Recipient::Heir) => {
+                        Turn::unordered(operation, recipient)
+                    }
                     recipient @ Recipient::Final => Turn::Run {
                         order: order.key.to_string(),
                         operation,
@@ -191,6 +194,7 @@ impl Executor {
                     self.finish(order, self.holdings.judge(order, outcome), out);
                 }
                 Recipient::Holder => self.end_question(&resource, job, outcome, out),
+                Recipient::Heir => self.end_adoption(&resource, job, outcome, out),
             },
             JobKind::Repeat(key) => self.end_repeat(now_ms, key, outcome, out),
             JobKind::Look(_) if self.holdings.is_overlooked(&resource, &outcome) => {}
@@ -218,10 +222,31 @@ impl Executor {
                 if was_held {
                     self.report_gone(resource, out);
                 }
-                self.waiting += 1;
-                self.lanes.entry(resource.to_owned()).or_default().waiting.push_front(job);
+                self.ask_again(resource, job);
             }
         }
+    }
+
+    /// Takes in what the configured agent answered about a service that another one holds.
+    fn end_adoption(&mut self, resource: &str, mut job: Job, outcome: Outcome, out: &mut Effects) {
+        if let JobKind::Order(order) = &mut job.what
+            && let Work::Operate(probe) = &mut order.work
+        {
+            if outcome.has_found_service() {
+                self.holdings.adopt(probe);
+                self.finish(order, outcome.clone(), out);
+                // The journal learns the new holder from this.
+                return self.report_remains(resource, outcome, out);
+            }
+            probe.parameters.retain(|(name, _)| name != MAY_ADOPT);
+        }
+        self.ask_again(resource, job);
+    }
+
+    /// Lets a job have the next turn, for another agent.
+    fn ask_again(&mut self, resource: &str, job: Job) {
+        self.waiting += 1;
+        self.lanes.entry(resource.to_owned()).or_default().waiting.push_front(job);
     }
 
     /// Records that an order ended.
@@ -234,7 +259,7 @@ impl Executor {
         let report = self.report(order.key, false, what, outcome, out);
         self.holdings.note(order, &report);
         if let Some(new) = order.new_name() {
-            let role = self.roles.remove(order.work.resource());
+            let role = self.roles.remove(order.work.resource()).filter(|_| new != RELEASED);
             self.roles.extend(role.map(|role| (new.to_owned(), role)));
         }
         self.settle_arrival(order, report.outcome.code);

@@ -51,6 +51,10 @@ impl ResultCode {
         }
     }
 
+    /// The codes after which the engine takes a service for stopped.
+    pub(crate) const ABSENT: [Self; 3] =
+        [Self::NOT_RUNNING, Self::NOT_INSTALLED, Self::INVALID_PARAMETER];
+
     /// The code that decides what the result means: a degraded service works.
     #[must_use]
     pub const fn effective(self) -> Self {
@@ -103,6 +107,18 @@ pub struct Outcome {
     /// Parameters that cannot change without a restart of the resource, if its agent can reload all
     /// others.
     pub restart_for: Option<Vec<String>>,
+}
+
+/// Whether the result of a probe shows that its service does not run. The engine reads it in the same way. An executor
+/// that has run the service reports an error instead of a missing agent or a wrong parameter.
+pub(crate) fn shows_absence(code: ResultCode, status: Status) -> bool {
+    status.lacks_agent() || status == Status::Done && ResultCode::ABSENT.contains(&code)
+}
+
+impl Status {
+    pub(crate) fn lacks_agent(self) -> bool {
+        matches!(self, Self::NotInstalled | Self::NotSupported)
+    }
 }
 
 impl Outcome {

@@ -21,6 +21,9 @@ pub const SENT_FROM: &str = "CRM_meta_migrate_source";
 /// The parameter of a probe, demotion or stop that says with which agent and parameters the resource was migrated here.
 pub const SENT_AS: &str = "CRM_meta_migrated_as";
 
+/// The parameter of a probe that an operator has asked for. The configured agent and parameters may take the service over.
+pub(crate) const MAY_ADOPT: &str = "CRM_meta_lockstep_may_adopt";
+
 /// The agent and parameters with which a resource is running.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, Serialize, Deserialize)]
 pub struct Remains {

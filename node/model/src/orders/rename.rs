@@ -7,6 +7,9 @@ use super::{AgentName, Operation, Order, OrderKey, Report, Work};
 const RENAME: &str = "lockstep-rename";
 const NEW_NAME: &str = "CRM_meta_new_name";
 
+/// The new name of a service that leaves the cluster while it runs.
+pub(crate) const RELEASED: &str = "";
+
 impl Order {
     pub(crate) fn rename(key: OrderKey, old: &str, new: &str) -> Self {
         let agent = AgentName { class: String::new(), provider: None, kind: String::new() };

@@ -73,6 +73,10 @@ fn described(
         Meaning::Restart(id) => tell(format!("restarted {id}")),
         Meaning::StopForDeletion(id) => tell(format!("stopped {id} in order to delete it")),
         Meaning::RollingRestart => tell("asked for a rolling restart".to_owned()),
+        Meaning::Release(id) => {
+            tell(format!("let {id} leave the cluster without a stop"));
+            wording.subjects.insert(id.clone());
+        }
     }
     let is_wanted =
         name.is_none_or(|name| wording.subjects.contains(name) || wording.parents.contains(name));

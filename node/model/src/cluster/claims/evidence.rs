@@ -13,7 +13,7 @@ use crate::cluster::plans::Plans;
 use crate::cluster::plans::action::{instance, is_on_connection, is_probe, meta};
 use crate::cluster::status;
 use crate::orders::tenure::Services;
-use crate::orders::{Outcome, REMAINS, Remains, Report, ResultCode, Status};
+use crate::orders::{Outcome, REMAINS, Remains, Report, ResultCode, Status, shows_absence};
 
 /// For an event that may have come before any migration.
 const BEFORE_ALL_PLANS: u64 = 0;
@@ -61,8 +61,8 @@ impl Claims {
             _ if outcome.is_unrecorded() => return self.ledger.withdraw(resource, *key),
             "stop" if has_succeeded => Some(Role::Absent),
             "demote" | "monitor" if has_succeeded => Some(Role::Active),
-            "monitor" if shows_absence(outcome) => Some(Role::Absent),
-            "start" | "promote" | "migrate_to" | "migrate_from" if lacks_agent(outcome) => {
+            "monitor" if shows_absence(outcome.code, outcome.status) => Some(Role::Absent),
+            "start" | "promote" | "migrate_to" | "migrate_from" if outcome.status.lacks_agent() => {
                 return self.ledger.withdraw(resource, *key);
             }
             "start" | "promote" | "migrate_to" | "migrate_from" | "stop" | "demote" | "monitor" => {
@@ -97,11 +97,10 @@ impl Claims {
             _ if is_probe(action)
                 && !is_ignored
                 && !outcome.has_found_service()
-                && !shows_absence(outcome)
-                && self.ledger.get(service, node).is_none()
+                && !shows_absence(outcome.code, outcome.status)
                 && status::resource_history(cib, node, service).is_none() =>
             {
-                self.ledger.raise(service, node, Role::ANY);
+                self.ledger.suspect(service, node);
             }
             _ => {}
         }
@@ -206,14 +205,4 @@ impl Claims {
 
 fn role_shown_by(outcome: &Outcome) -> Role {
     if outcome.code.effective() == ResultCode::OK { Role::Active } else { Role::Promoted }
-}
-
-fn lacks_agent(outcome: &Outcome) -> bool {
-    matches!(outcome.status, Status::NotInstalled | Status::NotSupported)
-}
-
-/// Whether a probe shows that its service does not run. An executor that has run the service reports an error instead
-/// of a missing agent or a wrong parameter.
-fn shows_absence(outcome: &Outcome) -> bool {
-    lacks_agent(outcome) || outcome.status == Status::Done && status::ABSENT.contains(&outcome.code)
 }

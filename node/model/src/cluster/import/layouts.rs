@@ -15,7 +15,7 @@ use crate::cluster::changelog::{Changelog, Messages};
 use crate::cluster::fencing::loops::FencingLoops;
 use crate::cluster::fencing::records::Fencings;
 use crate::cluster::fencing::requests::RequestResults;
-use crate::cluster::ledger::Ledger;
+use crate::cluster::ledger::{Ledger, Role};
 use crate::cluster::life::Life;
 use crate::cluster::migrations::arrivals::Arrivals;
 use crate::cluster::migrations::inquiries::Inquiries;
@@ -35,6 +35,7 @@ use crate::cluster::snapshot::{OpenPlan, Saved, SnapshotError, malformed};
 use crate::cluster::tickets::Holders;
 use crate::cluster::versions::Versions;
 use crate::cluster::{Cluster, Leadership, NodeRecord};
+use crate::orders::OrderKey;
 
 #[derive(Decode)]
 struct Layout5 {
@@ -85,9 +86,22 @@ struct Layout8 {
     ticket_holders: Holders,
 }
 
+/// The claims by service and node: each one's role, its open orders, and the plan of an arrival.
+type OldLedger = BTreeMap<String, BTreeMap<String, (Role, Vec<OldOrder>, Option<u64>)>>;
+type OldOrder = (OrderKey, Option<String>, Role, bool);
+
+/// Today's claims end with whether they are only suspicions, which the old ones cannot tell.
+fn ledger_of(old: OldLedger) -> Result<Ledger, SnapshotError> {
+    let extended = old.into_iter().map(|(service, claims)| {
+        let claims = claims.into_iter().map(|(node, claim)| (node, (claim, false)));
+        (service, BTreeMap::from_iter(claims))
+    });
+    codec::decode(&codec::encode(&BTreeMap::from_iter(extended))).map_err(malformed)
+}
+
 #[derive(Default, Encode, Decode)]
 struct Layout9 {
-    ledger: Ledger,
+    ledger: OldLedger,
     log_age: LogAge,
     messages: Messages,
     renames: Renames,
@@ -164,7 +178,7 @@ pub(super) fn restore(
         fencings: five.fencings,
         fencing_loops: seven.fencing_loops,
         request_results: seven.request_results,
-        ledger: nine.ledger,
+        ledger: ledger_of(nine.ledger)?,
         changelog: seven.changelog,
         messages: nine.messages,
         rollout: seven.rollout,

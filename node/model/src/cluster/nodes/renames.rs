@@ -2,6 +2,8 @@
 //!
 //! The log renames a service at once, and each executor when its order arrives. Until its report is in the log, the node
 //! gets no other order, and what it says is translated. So a crash in between leaves the service on record.
+//!
+//! A service that leaves the cluster while it runs gets the name [`RELEASED`], under which nothing is kept.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,7 +14,7 @@ use super::Nodes;
 use crate::cluster::command::{Command, NodeNews};
 use crate::edit::rename::agents_attributes;
 use crate::orders::tenure::Services;
-use crate::orders::{Order, OrderKey, Report};
+use crate::orders::{Order, OrderKey, RELEASED, Report};
 
 /// The open renames of each node that has some, the oldest first.
 pub(in crate::cluster) type Renames = BTreeMap<String, VecDeque<Rename>>;
@@ -33,7 +35,7 @@ impl Rename {
     }
 
     fn apply_to(&self, services: &mut Services) {
-        if let Some(service) = services.remove(&self.old) {
+        if let Some(service) = services.remove(&self.old).filter(|_| self.new != RELEASED) {
             services.insert(self.new.clone(), service);
         }
     }
@@ -102,7 +104,7 @@ impl Nodes {
             // A monitor that still runs under the old name may set the score of any node.
             Command::SetAttribute { name, .. } | Command::HoldAttribute { name, .. } => {
                 let online = self.renames.iter().filter(|(node, _)| self.is_online(node));
-                let mut open = online.flat_map(|(_, open)| open);
+                let mut open = online.flat_map(|(_, open)| open).filter(|it| it.new != RELEASED);
                 if let Some(new) =
                     open.find_map(|it| agents_attributes(cib, [&it.old, &it.new])(name))
                 {
@@ -120,7 +122,7 @@ impl Nodes {
             return;
         }
         // A monitor may fail only because the cluster no longer knows its name. It begins again under the new one.
-        if report.repeated && report.interval_ms > 0 {
+        if name == RELEASED || report.repeated && report.interval_ms > 0 {
             return report.void();
         }
         report.resource = name.to_owned();

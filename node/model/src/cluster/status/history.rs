@@ -7,7 +7,11 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use super::{TransitionKey, find_state};
-use crate::orders::{AgentName, OrderKey};
+use crate::orders::{AgentName, OrderKey, ResultCode, Status, shows_absence};
+
+/// The attribute of a [mark](is_trace) that an operator's cleanup has left, or has met.
+const CLEANED_UP: &str = "lockstep-cleaned-up";
+const MAY_ADOPT: &str = "may-adopt";
 
 /// The latest result of an operation.
 #[derive(Clone, Copy)]
@@ -80,6 +84,15 @@ impl<'c> Entry<'c> {
     pub(in crate::cluster) fn came_from(self) -> Option<&'c str> {
         let source = self.cib.attr(self.element, "migrate_source");
         source.filter(|_| self.task() == "migrate_from")
+    }
+
+    /// Whether it is a probe that [shows](shows_absence) that the service does not run.
+    pub(in crate::cluster) fn is_probe_without_service(self) -> bool {
+        let is_meant = |status: &Status| self.text("op-status").parse() == Ok(*status as u8);
+        let status =
+            [Status::Done, Status::NotInstalled, Status::NotSupported].into_iter().find(is_meant);
+        let result = self.code().map(ResultCode).zip(status);
+        self.is_of("monitor", 0) && result.is_some_and(|(code, status)| shows_absence(code, status))
     }
 
     /// Whether the result was not the expected one.
@@ -177,6 +190,36 @@ pub(in crate::cluster) fn leave_trace(cib: &mut Document, history: ElementId) {
     for entry in known {
         cib.remove(entry);
     }
+    if let Some(name) = cib.find_name(CLEANED_UP) {
+        cib.remove_attr(history, name);
+    }
+}
+
+/// Notes that an operator has cleaned a resource up on a node, if it waits for a probe there.
+pub(in crate::cluster) fn note_cleanup(
+    cib: &mut Document,
+    node: &str,
+    resource: &str,
+    may_adopt: bool,
+) {
+    if let Some(trace) = trace_of(cib, node, resource) {
+        let may_adopt = may_adopt || cib.attr(trace, CLEANED_UP) == Some(MAY_ADOPT);
+        cib.set_attr(trace, CLEANED_UP, if may_adopt { MAY_ADOPT } else { "true" });
+    }
+}
+
+/// Whether a resource waits for a probe on a node, and an operator has cleaned it up since its last result.
+pub(in crate::cluster) fn is_cleaned_up(cib: &Document, node: &str, resource: &str) -> bool {
+    trace_of(cib, node, resource).is_some_and(|trace| cib.attr(trace, CLEANED_UP).is_some())
+}
+
+/// Whether that probe may hand the service to the configured agent and parameters.
+pub(crate) fn may_adopt(cib: &Document, node: &str, resource: &str) -> bool {
+    trace_of(cib, node, resource).is_some_and(|it| cib.attr(it, CLEANED_UP) == Some(MAY_ADOPT))
+}
+
+fn trace_of(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
+    history_or_trace(cib, node, resource).filter(|history| is_trace(cib, *history))
 }
 
 /// Deletes some entries of a resource's history on a node.

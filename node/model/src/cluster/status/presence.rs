@@ -16,10 +16,6 @@ pub(in crate::cluster) const MAY_BE_PROMOTED: &str = "lockstep-may-be-promoted";
 /// The attribute of a history whose latest failed stop has `on-fail=ignore`.
 pub(in crate::cluster) const IS_IGNORED: &str = "lockstep-stop-is-ignored";
 
-/// The failures after which the engine takes a service for stopped.
-pub(in crate::cluster) const ABSENT: [ResultCode; 3] =
-    [ResultCode::NOT_RUNNING, ResultCode::NOT_INSTALLED, ResultCode::INVALID_PARAMETER];
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cluster) enum Presence {
     Stopped,
@@ -69,7 +65,9 @@ impl Presence {
                 _ => FailedTask::Other,
             },
             is_recurring: failure.interval_ms() != Some(0),
-            says_absent: failure.code().is_none_or(|code| ABSENT.contains(&ResultCode(code))),
+            says_absent: failure
+                .code()
+                .is_none_or(|code| ResultCode::ABSENT.contains(&ResultCode(code))),
         }
     }
 
@@ -169,6 +167,6 @@ pub(in crate::cluster) fn may_run(cib: &Document, history: ElementId) -> bool {
         let has_stopped = last.task() == "stop" && last.code() == Some(0);
         // A recurring monitor asks with the configured parameters. An unmanaged service keeps its earlier ones.
         let is_in_doubt = last.interval_ms() != Some(0);
-        !has_stopped && (last.code() != Some(7) || is_in_doubt)
+        !has_stopped && !last.is_probe_without_service() && (last.code() != Some(7) || is_in_doubt)
     })
 }

@@ -1,7 +1,12 @@
 //! Applies a cleanup.
 //!
 //! It deletes the history of a resource on a node, and its fail counts there. What has no history is probed by the next
-//! plan.
+//! plan. With a cleanup, an operator also says that the service was looked at:
+//!
+//! - That probe may hand the service to the configured agent and parameters, if it is unmanaged or cannot be stopped.
+//!   Any other service is about to be restarted with them.
+//! - If no probe can follow, a [suspicion](Cluster::drop_suspicion) ends.
+//! - A deleted resource in maintenance is released, if the refresh names it.
 
 #[cfg(test)]
 mod tests;
@@ -9,17 +14,21 @@ mod tests;
 use std::collections::BTreeSet;
 
 use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::{Cleanup, CleanupOperation};
 use crate::cluster::event::What;
 use crate::cluster::migrations::{duplicates, marks, traces};
+use crate::cluster::plans::action::instance;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{
     self, Entry, Presence, attributes, base_name, configured_primitives, erase_entries, failures,
     owned_names,
 };
-use crate::edit;
+use crate::cluster::view::left_behind::unmanaged_places;
+use crate::edit::{self, is_true};
+use crate::orders::RELEASED;
 
 impl Cluster {
     pub(in crate::cluster) fn cleanup(
@@ -33,6 +42,8 @@ impl Cluster {
             self.nodes.lives.keys().filter(|node| self.occupancy().is_out_of_reach(node));
         let unreached = BTreeSet::from_iter(unreached.cloned());
         let kept = self.occupancy().unmanaged_guests(|_| true);
+        let unmanaged =
+            unmanaged_places(&self.cib, Timestamp::utc(self.cib.time)).unwrap_or_default();
         let mut cleaned = Vec::new();
         for (node, resource) in places {
             if unreached.contains(&node)
@@ -42,12 +53,19 @@ impl Cluster {
                 continue;
             }
             let was_counted = clear_failures(&mut self.cib.xml, &node, &resource, what);
+            if what.everything && what.resource.is_some() && self.may_release(&node, &resource) {
+                self.release(&node, &resource);
+                cleaned.push(What::Cleaned { resource, node });
+                continue;
+            }
             // A resource that was removed from the configuration is not probed. The engine stops
             // it, and deletes its history.
             let is_probed = configured.contains(base_name(&resource)) && !kept.contains(&resource);
             let has_history = status::resource_history(&self.cib, &node, &resource).is_some();
             let forgets = has_failure(&self.cib, &node, &resource, what.operation.as_ref())
                 || what.everything && is_probed && has_history;
+            let may_adopt = unmanaged.contains(&(node.clone(), base_name(&resource).to_owned()))
+                || self.cib.presence_on(&node, &resource).and_then(Presence::failed_stop).is_some();
             if forgets && !what.everything && self.needs_its_history(&node, &resource) {
                 status::remove_entries(&mut self.cib.xml, &node, &resource, |it| it.has_failed());
             } else if forgets {
@@ -56,6 +74,7 @@ impl Cluster {
                 cleaned.append(&mut traces::forget_counterparts(&mut self.cib, &node, &resource));
                 erase_entries(&mut self.cib.xml, &node, &resource);
             }
+            status::note_cleanup(&mut self.cib.xml, &node, &resource, may_adopt);
             if forgets || was_counted {
                 cleaned.push(What::Cleaned { resource, node });
             }
@@ -98,6 +117,32 @@ impl Cluster {
             let of = what.resource.as_deref().unwrap_or("resources");
             self.interrupt(&format!("{of} cleaned up"), news);
         }
+    }
+
+    /// Whether a resource is deleted, and the cluster leaves its service alone on a node.
+    fn may_release(&self, node: &str, resource: &str) -> bool {
+        let is_in_maintenance = status::option(&self.cib, "maintenance-mode").is_some_and(is_true)
+            || attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true);
+        let mut open = self.plans.transition.iter().flat_map(|plan| plan.open_actions());
+        is_in_maintenance
+            && self.nodes.is_online(node)
+            && !self.nodes.configured_or_implied(&self.cib).contains(base_name(resource))
+            // The services of a remote node or guest would be released with it.
+            && !self.nodes.is_remote(resource)
+            && self.nodes.machines.values().all(|machine| machine != resource)
+            && !self.claims.ledger.has_open_orders(resource)
+            && open.all(|(_, action)| instance(action) != Some(resource))
+    }
+
+    /// Lets a service leave the cluster while it runs. The node's executor forgets it, too.
+    fn release(&mut self, node: &str, resource: &str) {
+        if self.claims.ledger.get(resource, node).is_some() {
+            self.record_release(base_name(resource));
+        }
+        self.claims.waive_claim(&self.plans, &self.nodes, resource, node);
+        self.migrations.arrivals.remove(&(node.to_owned(), resource.to_owned()));
+        status::forget_resource(&mut self.cib.xml, node, resource);
+        self.nodes.begin_rename(self.index, [resource, RELEASED], [node.to_owned()].iter());
     }
 
     /// Whether an instance has recovered, and no probe may find its role again. It would have to be restarted.

@@ -64,9 +64,29 @@ impl Cluster {
             marked.retain(|(_, resource, _)| !configured.contains(base_name(resource)));
         }
         for (node, resource, agent) in marked {
+            if self.drop_suspicion(&node, &resource) {
+                continue;
+            }
             let remains = Remains { task: "monitor".to_owned(), agent, parameters: Vec::new() };
             self.record_failed_probe(&node, &resource, &remains, REMOVED);
         }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn is_suspected(&self, resource: &str, node: &str) -> bool {
+        self.claims.ledger.is_only_suspected(resource, node)
+    }
+
+    /// For a mark that no probe will follow: forgets the resource if only a failed probe has spoken of it, and an operator has
+    /// cleaned that up. A stop would fail for the same reason, and have the node fenced. Returns whether it is forgotten.
+    pub(super) fn drop_suspicion(&mut self, node: &str, resource: &str) -> bool {
+        let is_dropped = self.claims.ledger.is_only_suspected(resource, node)
+            && status::is_cleaned_up(&self.cib, node, resource);
+        if is_dropped {
+            status::forget_resource(&mut self.cib.xml, node, resource);
+            self.claims.waive_claim(&self.plans, &self.nodes, resource, node);
+        }
+        is_dropped
     }
 
     /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.

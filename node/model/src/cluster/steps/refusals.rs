@@ -57,7 +57,7 @@ impl Cluster {
                 (Remedy::Probe, Some(it)) => {
                     mark_for_probe(&mut self.cib, node, service, &it.agent, news)
                 }
-                (Remedy::Stop, Some(it)) => {
+                (Remedy::Stop, Some(it)) if !self.drop_suspicion(node, service) => {
                     let probe = Remains { task: "monitor".to_owned(), ..it };
                     self.record_failed_probe(node, service, &probe, UNPROBED);
                 }

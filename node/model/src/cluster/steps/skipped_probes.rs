@@ -39,6 +39,7 @@ impl Cluster {
             if probed.contains(&(node.as_str(), base_name(&name)))
                 || fencings.iter().any(|fencing| is_on(fencing, &node))
                     && attributes::shutdown_asked(&self.cib, &node).is_none()
+                || self.drop_suspicion(&node, &name)
             {
                 continue;
             }

@@ -95,6 +95,15 @@ pub fn fates(services: &[LeftBehind<'_>], cib: &Document, now: Timestamp) -> Opt
 /// The services that a node would leave running, because they are unmanaged or in maintenance. `None` if the engine
 /// cannot read the CIB.
 pub fn unmanaged_on(cib: &Document, node: &str, now: Timestamp) -> Option<BTreeSet<String>> {
+    let places = unmanaged_places(cib, now)?.into_iter();
+    Some(places.filter(|(on, _)| on == node).map(|(_, service)| service).collect())
+}
+
+/// The same for all nodes: each node with one of its services.
+pub(in crate::cluster) fn unmanaged_places(
+    cib: &Document,
+    now: Timestamp,
+) -> Option<BTreeSet<(String, String)>> {
     let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten()?;
     let state = &read.state;
     let unmanaged = state.resources.enumerate().filter(|(id, resource)| {
@@ -104,7 +113,12 @@ pub fn unmanaged_on(cib: &Document, node: &str, now: Timestamp) -> Option<BTreeS
         resource.agent().is_some_and(|agent| agent.class != "stonith")
             && !seen.managed
             && is_left_alone
-            && seen.active_on.iter().any(|on| state.nodes[*on].name == node)
     });
-    Some(unmanaged.map(|(_, resource)| base_name(&resource.config_id).to_owned()).collect())
+    let places = unmanaged.flat_map(|(id, resource)| {
+        let nodes = state.resource_states[id].active_on.iter();
+        nodes.map(|on| {
+            (state.nodes[*on].name.to_string(), base_name(&resource.config_id).to_owned())
+        })
+    });
+    Some(places.collect())
 }

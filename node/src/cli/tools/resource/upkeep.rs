@@ -105,7 +105,8 @@ fn clean_up(all: &super::Args, answer: &mut Answer) -> Outcome {
         Some(node) => vec![node.clone()],
         None => status::node_names(&cib),
     };
-    let resources = edit::primitives(&cib, find(&cib, id)?);
+    let resources =
+        find(&cib, id).map_or_else(|_| [id.as_str()].into(), |it| edit::primitives(&cib, it));
     let mut text = String::new();
     for resource in resources {
         // An absent node that may run the resource keeps its history.
@@ -152,7 +153,17 @@ fn fail(all: &super::Args, answer: &mut Answer) -> Outcome {
 /// Members of groups and instances of clones are cleaned up with the others, unless that is not
 /// wanted.
 fn whole(cib: &lockstep_engine::parse::Document, id: &str, alone: bool) -> Result<String, Failure> {
-    let resource = find(cib, id)?;
+    let resource = match find(cib, id) {
+        // The cluster may still know a deleted resource.
+        Err(_)
+            if status::node_names(cib)
+                .iter()
+                .any(|node| status::resource_history(cib, node, id).is_some()) =>
+        {
+            return Ok(id.to_owned());
+        }
+        found => found?,
+    };
     let above = edit::with_parents(cib, resource);
     let whole = if alone { Some(resource) } else { above.last() };
     Ok(whole.and_then(|e| cib.id(e)).unwrap_or(id).to_owned())
