@@ -2,8 +2,8 @@
 //!
 //! The defaults of a new cluster are its own choice, and not an operator's. So their threshold bans no node that a service
 //! needs or runs well on: a failure on every node has its cause outside. It moves no primary, no pinned service, and
-//! nothing on another node. Their timeout lets no failure expire if a service would move or restart because of that. A
-//! service that has never answered its health check gets the same care.
+//! nothing on another node. Their timeout lets no failure expire if a service would move or restart because of that, and
+//! none whose `on-fail` waits for an operator. A service that has never answered its health check gets the same care.
 //!
 //! A banned instance of a clone just stops, and a replica cannot return without an operator. So an instance is only banned
 //! if that moves a primary or another service away from it.
@@ -13,10 +13,10 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::config::{Resource, Variant};
+use lockstep_engine::config::{OnFail, Resource, Variant};
 use lockstep_engine::parse::Document;
 use lockstep_engine::places;
-use lockstep_engine::state::State;
+use lockstep_engine::state::{Effect, State};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 
@@ -78,6 +78,10 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
     };
     let may_ban = CurePolicy::of(cib) == CurePolicy::Act;
     let (mut bans, mut bans_of_instances, mut expiries) = (Vec::new(), Vec::new(), Vec::new());
+    let expired = all.iter().find(|it| it.has_expired(now));
+    let held = expired.map_or_default(|oldest| {
+        held_for_operator(cib, Timestamp { seconds: oldest.latest, ..now })
+    });
     for failures in &all {
         let Some(resource) = failures.resource_in(&read.state) else { continue };
         let is_preset = |name| is_preset(cib, &read.state, resource, name);
@@ -101,7 +105,10 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
         let expiry = (is_timeout_preset && failures.has_expired(now)).then(|| failures.expiry(now));
         ban.iter().chain(&expiry).for_each(|change| change.undo(&mut cib.xml));
         let is_absent = standing == Standing::Absent;
-        expiries.extend(expiry.map(|change| Expiry {
+        let is_held = held.iter().any(|(id, node)| {
+            *node == failures.node && base_name(id) == base_name(&failures.resource)
+        });
+        expiries.extend(expiry.filter(|_| !is_held).map(|change| Expiry {
             change,
             resource: failures.resource.clone(),
             is_absent,
@@ -135,6 +142,20 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
     }
     ban_instances(cib, &bans_of_instances, now);
     expiries
+}
+
+/// The resources and nodes with failures that wait for an operator at this time, because their `on-fail` says so.
+fn held_for_operator(cib: &Cib, at: Timestamp) -> Vec<(String, String)> {
+    let Some(read) = guarded(|| lockstep_engine::Cluster::read(cib, at).ok()).flatten() else {
+        return Vec::new();
+    };
+    let State { notes, resources, nodes, .. } = &read.state;
+    let holding = notes
+        .iter()
+        .filter(|it| matches!(it.effect, Effect::Reaction(OnFail::Stop | OnFail::StandbyNode)));
+    holding
+        .map(|it| (resources[it.resource].id.to_string(), nodes[it.node].name.to_string()))
+        .collect()
 }
 
 /// Makes the bans that leave each clone its majority, and that are already in force or move something.

@@ -109,6 +109,33 @@ fn only_the_failure_timeout_of_an_operator_moves_a_running_service() {
 }
 
 #[test]
+fn only_the_failure_timeout_of_an_operator_ends_what_on_fail_has_asked_for() {
+    let in_operation = |on_fail: &str| {
+        CIB.replace(r#"interval="10s""#, &format!(r#"interval="10s" on-fail="{on_fail}""#))
+    };
+    let in_defaults = CIB.replace(
+        "</constraints>",
+        r#"</constraints><op_defaults><meta_attributes id="d">
+        <nvpair id="d-f" name="on-fail" value="stop"/></meta_attributes></op_defaults>"#,
+    );
+    for cib in [in_operation("stop"), in_operation("standby"), in_defaults] {
+        for (mut sim, expires) in [
+            (serving_from(&cib, |_| {}), false),
+            (serving_from(&cib, own("failure-timeout", "1min")), true),
+        ] {
+            fail(&mut sim, 1);
+            sim.run(EXPIRY_MS);
+            assert_eq!(
+                failures::total(sim.leading().cluster().cib(), "n1", "web") == 0,
+                expires,
+                "{cib}"
+            );
+            assert_eq!(runs_on(&sim, "web") == ["n1"], expires, "{cib}");
+        }
+    }
+}
+
+#[test]
 fn a_failed_start_expires_as_soon_as_the_service_needs_its_node() {
     let mut sim = serving(|_| {});
     fail_start(&mut sim);
