@@ -185,7 +185,13 @@ impl Dispatch<'_> {
             {
                 Next::Wait(Wait::NodeIsBusy { node })
             }
-            Assignment::Executor { node, work } => {
+            Assignment::Executor { node, mut work } => {
+                if let Work::Operate(operation) = &mut work
+                    && let Some(timeout_ms) =
+                        leading.former_relatives.timeout_ms(transition, synapse)
+                {
+                    operation.set_timeout(timeout_ms);
+                }
                 if let Some(node) = self.successor(action).cloned() {
                     return Next::Wait(Wait::Successor { node });
                 }
@@ -242,9 +248,9 @@ impl Controller {
         if leading.is_overtaking() {
             return;
         }
-        leading.former_relatives.update(&self.cluster, transition);
-        let mut candidates =
-            ended.map_or_else(|| transition.candidates(), |key| round.after(key, transition));
+        let has_freed = leading.former_relatives.update(&self.cluster, transition);
+        let concerned = ended.map(|key| round.after(key, transition)).filter(|_| !has_freed);
+        let mut candidates = concerned.unwrap_or_else(|| transition.candidates());
         let limits = Limits { transition, capacities: &self.capacities, bounds: &round.bounds };
         let dispatch = Dispatch {
             cluster: &self.cluster,

@@ -18,6 +18,7 @@ mod overtaking;
 mod proposals;
 mod renames;
 mod resets;
+mod retirement;
 mod start_and_plan;
 
 use std::collections::{BTreeMap, BTreeSet};

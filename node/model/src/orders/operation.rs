@@ -120,6 +120,14 @@ impl Operation {
         expected.map_or(ResultCode::OK, ResultCode)
     }
 
+    /// Changes the time limit, also in the parameter that tells the agent.
+    pub(crate) fn set_timeout(&mut self, timeout_ms: u64) {
+        const TIMEOUT: &str = "CRM_meta_timeout";
+        self.timeout_ms = timeout_ms;
+        self.parameters.retain(|(name, _)| name != TIMEOUT);
+        self.parameters.push((TIMEOUT.to_owned(), timeout_ms.to_string()));
+    }
+
     /// The value of a parameter.
     pub fn parameter(&self, name: &str) -> Option<&str> {
         let found = self.parameters.iter().find(|(key, _)| key == name);

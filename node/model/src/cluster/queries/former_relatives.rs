@@ -4,7 +4,8 @@
 //! until it has stopped, and deleting a constraint does not free a service that is half started. So a running action
 //! keeps the relations that its service has had since the last completed plan before it.
 //!
-//! Only the leader holds these actions back.
+//! The stops of deleted resources also [keep their order](super::retirement) within one plan. Only the leader holds these
+//! actions back.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 
+use super::retirement::Retirement;
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{changes_role, resource};
 use crate::cluster::plans::dependence::relations::{Bond, Relations, Service, Visited};
@@ -19,13 +21,14 @@ use crate::cluster::plans::transition::Transition;
 use crate::edit::difference::{self, Difference};
 
 /// Upper bound on the earlier configurations that are read for one plan.
-const MAX_CONFIGURATIONS: usize = 64;
+pub(super) const MAX_CONFIGURATIONS: usize = 64;
 
 /// The synapses of one plan that have to wait, each with the running one that it waits for.
 #[derive(Debug, Default)]
 pub(crate) struct FormerRelatives {
     plan: u64,
     waiting: BTreeMap<u32, u32>,
+    retirement: Retirement,
 }
 
 impl FormerRelatives {
@@ -39,11 +42,27 @@ impl FormerRelatives {
         self.waiting.iter().filter(move |_| self.plan == plan.number)
     }
 
-    /// Searches again after a new plan, and after the end of an action that was waited for.
-    pub(crate) fn update(&mut self, cluster: &Cluster, plan: &Transition) {
-        if self.plan != plan.number || self.waiting.values().any(|it| !plan.is_open(*it)) {
-            *self = Self { plan: plan.number, waiting: search(cluster, plan) };
+    /// The timeout that the action of a deleted resource used to have.
+    pub(crate) fn timeout_ms(&self, plan: &Transition, synapse: u32) -> Option<u64> {
+        self.retirement.timeouts_ms.get(&synapse).copied().filter(|_| self.plan == plan.number)
+    }
+
+    /// Searches again after a new plan, and after the end of an action that was waited for. Returns whether that end may
+    /// have freed a stop on any node.
+    pub(crate) fn update(&mut self, cluster: &Cluster, plan: &Transition) -> bool {
+        if self.plan != plan.number {
+            (self.plan, self.retirement) = (plan.number, Retirement::of(cluster, plan));
+        } else if self.waiting.values().all(|it| plan.is_open(*it)) {
+            return false;
         }
+        self.waiting = search(cluster, plan);
+        let unsent = self.retirement.inputs.iter().filter(|(at, _)| plan.inherited(**at).is_none());
+        for (at, inputs) in unsent {
+            if let Some(open) = inputs.iter().find(|it| plan.is_open(**it)) {
+                self.waiting.entry(*at).or_insert(*open);
+            }
+        }
+        !self.retirement.inputs.is_empty()
     }
 }
 

@@ -39,7 +39,7 @@ pub enum Wait {
     News { node: String },
     /// This node may still run the resource, and has yet to stop it, or to be probed or fenced.
     Unseen { node: String, resource: String },
-    /// An earlier plan is still changing this resource, which was related in an earlier configuration.
+    /// This resource is still changing, and was related in an earlier configuration.
     FormerRelative { resource: String },
     /// The target of a fencing leads, and hands over to the controller of this node.
     Successor { node: String },

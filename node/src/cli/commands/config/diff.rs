@@ -11,7 +11,7 @@ use lockstep_engine::places;
 use lockstep_model::cluster::{is_in_force, status};
 
 use super::replace::Replacement;
-use super::{ReplaceArgs, earlier, is_epoch, read, retire};
+use super::{ReplaceArgs, earlier, is_epoch, read};
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::cib_file::only_cib;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -143,7 +143,6 @@ pub(super) fn patch(file: &Path, any_version: bool, then: &ReplaceArgs) -> Outco
             let place = place.unwrap_or_default();
             Failure::new(Exit::Config, format!("{}{place}: {error}", file.display()))
         })?;
-        retire::warn(&live, [&before, cib]);
         let proposal = Proposal { name: &file.display().to_string(), cib, origin: &|_| None };
         proposal
             .check(&proposal.agent_notes(Some(&before), &mut Catalog::lenient()), then.consent())

@@ -12,7 +12,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_model::policy;
 
-use super::{ReplaceArgs, retire};
+use super::ReplaceArgs;
 use crate::cli::shared::consent::Consent;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
@@ -75,7 +75,6 @@ fn review(
     if let (Ok(before), Ok(cib)) = (parsed(before), &parsed(&after)) {
         let proposal = Proposal { name: NAME, cib, origin: &|e| cib.position(e) };
         caused.extend(proposal.agent_notes(Some(&before), &mut Catalog::lenient()));
-        retire::warn(live, [&before, cib]);
     }
     revise::check(&caused, consent)?;
     review::configuration(live, &live.cib()?, text, consent)?;

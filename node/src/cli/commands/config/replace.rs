@@ -15,7 +15,7 @@ use lockstep_model::policy::NotAdmitted;
 
 use super::expected::{self, check_version};
 use super::report::{Report, confirm_deletions};
-use super::{ReplaceArgs, read, retire};
+use super::{ReplaceArgs, read};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Live, without_status};
@@ -62,7 +62,6 @@ pub(super) fn run(arguments: &Args) -> Outcome {
                 proposal.check(&caused, then.consent())?;
                 notes::remark_in(&name, &Vec::from_iter(caused.into_iter().map(Into::into)));
                 remark(&name, &kept, &dropped(cib, &new));
-                retire::warn(&live, [cib, &after]);
                 review::configuration(&live, cib, without_status(&new).as_bytes(), then.consent())?;
                 confirm_deletions(&live, [cib, &after], then.force)?;
                 Report { changes: changes::between(cib, &after).sentences, ..Report::default() }

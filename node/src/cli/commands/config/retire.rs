@@ -9,7 +9,6 @@ use crate::cli::shared::failure::Failure;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::refusal;
 use crate::cli::shared::operate::{Wait, hold_until_stopped, release};
-use crate::cli::shared::output;
 
 /// What has to stop before the change from one CIB to the other. A resource that is being started counts.
 pub(super) fn needed(live: &Live, cibs: [&Document; 2]) -> Result<Option<Retirement>, Failure> {
@@ -19,17 +18,6 @@ pub(super) fn needed(live: &Live, cibs: [&Document; 2]) -> Result<Option<Retirem
     }
     let present = live.cib_with_pending()?;
     Retirement::of(cibs, &present, Live::now()).map_err(|why| refusal(&present, why))
-}
-
-/// For the commands that take a CIB as it is, like Pacemaker's tools.
-pub(super) fn warn(live: &Live, cibs: [&Document; 2]) {
-    if let Ok(Some(retirement)) = needed(live, cibs) {
-        output::remark(&format!(
-            "warning: deleted while running, and so stopped without timeouts and order: {}; \
-             `lockstep resource delete` stops first",
-            names(&retirement)
-        ));
-    }
 }
 
 /// Takes both steps, and returns the index of the second. If a resource does not stop or a signal arrives, the

@@ -1,0 +1,142 @@
+//! Lets deleted resources stop with their former timeouts, and in their former order.
+//!
+//! The engine knows nothing of a deleted resource but its agent. It would unmount a file system under the service that
+//! is saving its data, and fence the node after 20 s. So the leader asks the engine how the former configuration would
+//! have stopped everything, and follows that graph.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::parse::Document;
+use lockstep_engine::task::Task;
+
+use super::former_relatives::MAX_CONFIGURATIONS;
+use crate::cluster::Cluster;
+use crate::cluster::plans::action::{meta, resource};
+use crate::cluster::plans::transition::Transition;
+use crate::cluster::status::configured_primitives;
+use crate::edit::{difference, option};
+
+/// The settings that would keep a former configuration from stopping a service.
+const UNMANAGING: [&str; 3] = ["is-managed", "maintenance", "maintenance-mode"];
+
+/// What the former configuration says about the stops and demotions of one plan.
+#[derive(Debug, Default)]
+pub(super) struct Retirement {
+    /// For each synapse, those that have to end before it begins, beyond the inputs of the graph.
+    pub(super) inputs: BTreeMap<u32, Vec<u32>>,
+    pub(super) timeouts_ms: BTreeMap<u32, u64>,
+}
+
+/// The task, the resource and the node of a stop or a demotion.
+type Ending<'g> = (&'g str, &'g str, &'g str);
+
+fn ending(action: &GraphAction) -> Option<Ending<'_>> {
+    let is_ending = action.kind == GraphActionKind::Resource
+        && matches!(action.to_task(), Task::Stop | Task::Demote);
+    is_ending.then(|| Some((&*action.task, resource(action)?, &*action.node.as_ref()?.name)))?
+}
+
+impl Retirement {
+    pub(super) fn of(cluster: &Cluster, plan: &Transition) -> Self {
+        let endings = plan.open_actions().filter_map(|(at, action)| Some((ending(action)?, at)));
+        let endings = BTreeMap::from_iter(endings);
+        let mut deleted = BTreeSet::from_iter(endings.keys().map(|(_, resource, _)| *resource));
+        if !deleted.is_empty() {
+            let configured = cluster.nodes.configured_or_implied(&cluster.cib);
+            deleted.retain(|resource| !configured.contains(*resource));
+        }
+        let Some(former) = stop_of_everything(cluster, plan, &deleted) else {
+            return Self::default();
+        };
+
+        let is_deleted = |at: u32| resource(plan.action(at)).is_some_and(|it| deleted.contains(it));
+        let in_plan = |former: &GraphAction| endings.get(&ending(former)?).copied();
+        let (mut retirement, mut pairs) = (Self::default(), Vec::new());
+        for synapse in &former.synapses {
+            let Some(later) = in_plan(&synapse.action) else { continue };
+            let timeout_ms = meta(&synapse.action, "timeout").and_then(|it| it.parse().ok());
+            retirement
+                .timeouts_ms
+                .extend(timeout_ms.filter(|_| is_deleted(later)).map(|it| (later, it)));
+            let earlier = nearest(&former, &synapse.inputs, in_plan).into_iter();
+            pairs.extend(earlier.map(|earlier| [earlier, later]));
+        }
+        // The former graph has no circle. Only the present order of the remaining services can contradict it.
+        let (own, mixed): (Vec<_>, Vec<_>) = pairs
+            .into_iter()
+            .filter(|pair| pair.iter().any(|at| is_deleted(*at)))
+            .partition(|pair| pair.iter().all(|at| is_deleted(*at)));
+        for [earlier, later] in own {
+            retirement.inputs.entry(later).or_default().push(earlier);
+        }
+        for [earlier, later] in mixed {
+            if !retirement.waits_for(plan, earlier, later) {
+                retirement.inputs.entry(later).or_default().push(earlier);
+            }
+        }
+        retirement
+    }
+
+    /// Whether a synapse waits for another one, directly or not.
+    fn waits_for(&self, plan: &Transition, synapse: u32, other: u32) -> bool {
+        let (mut open, mut found) = (vec![synapse], BTreeSet::new());
+        while let Some(at) = open.pop() {
+            let planned = &plan.graph.synapses[at as usize].inputs;
+            let inputs = planned.iter().chain(self.inputs.get(&at).into_iter().flatten());
+            open.extend(inputs.filter(|input| found.insert(**input)));
+        }
+        found.contains(&other)
+    }
+}
+
+/// The graph with which the latest configuration that had the deleted resources would stop all services.
+fn stop_of_everything(
+    cluster: &Cluster,
+    plan: &Transition,
+    deleted: &BTreeSet<&str>,
+) -> Option<Graph> {
+    if deleted.is_empty() {
+        return None;
+    }
+    let (mut cib, mut missing, mut former) = (cluster.cib.xml.clone(), deleted.len(), None);
+    for change in cluster.changelog().iter().rev().take(MAX_CONFIGURATIONS) {
+        difference::undo(&mut cib, &change.differences);
+        let configured = configured_primitives(&cib);
+        let left = deleted.iter().filter(|resource| !configured.contains(**resource)).count();
+        if left < missing {
+            (missing, former) = (left, Some(cib.clone()));
+        }
+        if missing == 0 {
+            break;
+        }
+    }
+    let mut former = former?;
+    manage_everything(&mut former);
+    option::set(&mut former, "stop-all-resources", "true");
+    Some(cluster.cib.policy.plan(&former, plan.number, plan.now).ok()?.graph)
+}
+
+fn manage_everything(cib: &mut Document) {
+    let is_unmanaging = |e: &_| cib.attr(*e, "name").is_some_and(|name| UNMANAGING.contains(&name));
+    for setting in Vec::from_iter(cib.descendants(cib.root()).filter(is_unmanaging)) {
+        cib.remove(setting);
+    }
+}
+
+/// The first actions behind these inputs that the present plan has, too, by their synapses there.
+fn nearest(
+    graph: &Graph,
+    inputs: &[u32],
+    in_plan: impl Fn(&GraphAction) -> Option<u32>,
+) -> BTreeSet<u32> {
+    let (mut open, mut seen, mut found) = (inputs.to_vec(), BTreeSet::new(), BTreeSet::new());
+    while let Some(at) = open.pop() {
+        let synapse = &graph.synapses[at as usize];
+        match in_plan(&synapse.action) {
+            Some(present) => _ = found.insert(present),
+            None => open.extend(synapse.inputs.iter().filter(|input| seen.insert(**input))),
+        }
+    }
+    found
+}
