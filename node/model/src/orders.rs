@@ -20,7 +20,7 @@ pub use capacity::Capacity;
 pub use device::{Ask, Device, Reach, lists};
 pub(crate) use fencing::EXACT_STATUS;
 pub(crate) use fencing::fencing_devices;
-pub use fencing::{Attempt, FENCE, Fencing, TARGET, WATCHDOG_AGENT};
+pub use fencing::{Attempt, FENCE, Fencing, IF_LISTED, TARGET, WATCHDOG_AGENT};
 pub use fencing::{CUTS_POWER, failed_devices, fencing_device, fencing_report};
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;

@@ -9,7 +9,7 @@ use lockstep_engine::time::Timestamp;
 use super::cib::connections::Connection;
 use super::command::{Command, Epoch, NodeNews};
 use super::fencing::cause::{BeforeFencing, before};
-use super::fencing::devices::{Configured, fence_devices};
+use super::fencing::devices::{Configured, disabled_fence_devices, fence_devices};
 use super::fencing::loops::Streak;
 use super::fencing::records::{FencingRecord, Fencings};
 use super::fencing::requests::RequestResult;
@@ -247,6 +247,12 @@ impl Cluster {
 
     pub(crate) fn fence_devices(&self) -> Vec<Configured> {
         fence_devices(&self.cib, &self.plans)
+    }
+
+    /// A disabled device whose outlet may feed a node.
+    pub(crate) fn disabled_outlet(&self, node: &str) -> Option<String> {
+        let mut disabled = disabled_fence_devices(&self.cib, &self.plans);
+        disabled.find(|it| it.is_outlet() && it.can_fence(node)).map(|it| it.id)
     }
 
     /// Whether a node is kept out of the cluster until an operator admits it.

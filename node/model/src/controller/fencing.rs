@@ -1,10 +1,10 @@
 //! Assigns fencing: the devices that fence a node, and the node that operates them.
 //!
 //! With a topology for the target: its levels in turn, all devices of one together. Without: every
-//! device that may fence the target, one after the other, in the order of the configuration. One
-//! executor, on a node that can be reached and is not the target, is told all of that and stops at
-//! the first success; where it ended is the action's result. After failures the next executor
-//! tries.
+//! device that may fence the target, one after the other, in the order of the configuration, but all
+//! outlets together. One executor, on a node that can be reached and is not the target, is told all of
+//! that and stops at the first success; where it ended is the action's result. After failures the next
+//! executor tries.
 
 pub(super) mod disks;
 pub mod halves;
@@ -131,6 +131,16 @@ fn assign_with(
         return Assignment::Impossible(format!(
             "no fencing level of {target} has usable devices, and other devices do not count"
         ));
+    }
+    if let Some(outlets) = levels.iter().position(|level| level.is_all_outlets)
+        && let Some(device) = cluster.disabled_outlet(target)
+    {
+        levels.remove(outlets);
+        if levels.is_empty() {
+            return Assignment::Impossible(format!(
+                "{device} may feed {target}, and is disabled: enable or delete it"
+            ));
+        }
     }
     levels.retain(is_enough);
     if levels.is_empty() {

@@ -102,6 +102,30 @@ const POWER_AGENTS: &[&str] = &[
     "fence_zvmip",
 ];
 
+/// Agents of power distribution units. Each switches one supply of a machine, which may have others.
+const OUTLET_AGENTS: &[&str] = &[
+    "external/ippower9258",
+    "external/rackpdu",
+    "fence_apc",
+    "fence_apc_snmp",
+    "fence_cdu",
+    "fence_cyberpower_ssh",
+    "fence_eaton_snmp",
+    "fence_eaton_ssh",
+    "fence_emerson",
+    "fence_eps",
+    "fence_epsr2",
+    "fence_ipdu",
+    "fence_lindypdu",
+    "fence_netio",
+    "fence_powerman",
+    "fence_raritan",
+    "fence_raritan_px3",
+    "fence_shelly_gen2",
+    "fence_tripplite_snmp",
+    "fence_wti",
+];
+
 /// Agents that cut a machine off its disks or its network, and have to let it in again before it may run anything.
 const ACCESS_AGENTS: &[&str] = &[
     "fence_brocade",
@@ -165,4 +189,9 @@ pub(crate) fn cuts_power<'p>(
 /// Whether an agent has to let its targets in before they may run anything.
 pub fn controls_access(kind: &str) -> bool {
     ACCESS_AGENTS.contains(&kind)
+}
+
+/// Whether an agent switches outlets, so that a machine with a second supply survives it.
+pub(crate) fn switches_outlets(kind: &str) -> bool {
+    OUTLET_AGENTS.contains(&kind)
 }

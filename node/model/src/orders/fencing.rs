@@ -8,6 +8,8 @@ use super::Operation;
 pub const FENCE: &str = "fence";
 /// The parameter that contains the cluster's name for the target.
 pub const TARGET: &str = "nodename";
+/// The parameter of a call that its level does without if the device lists only other nodes.
+pub const IF_LISTED: &str = "CRM_meta_if_listed";
 /// Stands for the nodes' own watchdogs. There is no such program.
 pub const WATCHDOG_AGENT: &str = "fence_watchdog";
 

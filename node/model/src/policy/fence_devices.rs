@@ -114,24 +114,30 @@ impl<'c> Setup<'c> {
             })
     }
 
-    /// A device that a level combines with another one of its kind only switches one of a machine's supplies or paths.
+    /// A device that acts together with another one of its kind only switches one of a machine's supplies or paths.
     fn leaves_a_supply(&self, device: &Configured) -> Option<Hazard> {
-        let of_its_kind = |id: &str| {
-            self.devices
-                .iter()
-                .find(|it| it.id == id && it.id != device.id && it.agent == device.agent)
+        let is_alike = |other: &&Configured| {
+            other.id != device.id
+                && (other.agent == device.agent || other.is_outlet() && device.is_outlet())
         };
-        let shared =
-            all_levels(self.cib).filter(|it| devices_of(self.cib, *it).any(|id| id == device.id));
-        let partner = shared.flat_map(|level| devices_of(self.cib, level)).find_map(of_its_kind)?;
+        let share_a_level = |other: &Configured| {
+            let names = |level, it: &Configured| devices_of(self.cib, level).any(|id| id == it.id);
+            all_levels(self.cib).any(|level| names(level, device) && names(level, other))
+        };
+        let shared_without_levels = |other: &Configured| {
+            let mut nodes = self.nodes.iter().filter(|(_, used)| used.is_none()).map(|it| it.0);
+            nodes.find(|node| device.can_fence(node) && other.can_fence(node))
+        };
+        let partner = self.devices.iter().filter(is_alike).find(|other| {
+            share_a_level(other) || device.is_outlet() && shared_without_levels(other).is_some()
+        })?;
         let other = &partner.id;
         if device.settings().any(|it| it.action("off") == "reboot") {
             let fault = format!("is never off together with '{other}'");
             return Some(Hazard::new(device, fault, "remove pcmk_off_action=reboot"));
         }
-        let mut without_levels = self.nodes.iter().filter(|(_, used)| used.is_none());
-        let (node, _) =
-            without_levels.find(|(it, _)| device.can_fence(it) && partner.can_fence(it))?;
+        // Outlets need no level.
+        let node = shared_without_levels(partner).filter(|_| !device.is_outlet())?;
         let fault = format!("may fence {node} without '{other}'");
         Some(Hazard::new(device, fault, format!("give {node} a fencing level")))
     }

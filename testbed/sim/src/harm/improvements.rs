@@ -175,6 +175,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "all outlets together",
+        page: "operate/fencing.md#how-the-cluster-fences",
+        source: "node/model/src/controller/fencing/levels.rs",
+        benefit: "a machine with two power supplies does not survive its fencing",
+        harm: "of two devices for the same outlet, both have to work",
+        switch: "fencing levels",
+        is_compared: false,
+    },
+    Improvement {
         name: "sparing the last vote",
         page: "operate/fencing.md#how-the-cluster-fences",
         source: "node/model/src/controller/fencing/last_vote.rs",

@@ -86,6 +86,11 @@ impl Configured {
         !self.only_listens() && !self.unfences && !self.uses_disks()
     }
 
+    /// Whether it switches one supply of a machine, which may have others.
+    pub(crate) fn is_outlet(&self) -> bool {
+        fence_agents::switches_outlets(&self.agent.kind)
+    }
+
     /// Whether it switches nothing.
     pub(crate) fn only_listens(&self) -> bool {
         self.agent.kind == "fence_kdump" || self.is_heuristic()
@@ -147,7 +152,10 @@ pub(in crate::cluster) fn fence_devices(cib: &Cib, plans: &Plans) -> Vec<Configu
     devices(cib, plans.time())
 }
 
-pub(super) fn disabled_fence_devices(cib: &Cib, plans: &Plans) -> impl Iterator<Item = Configured> {
+pub(in crate::cluster) fn disabled_fence_devices(
+    cib: &Cib,
+    plans: &Plans,
+) -> impl Iterator<Item = Configured> {
     read(cib, plans.time()).into_iter().filter(|device| !device.is_enabled)
 }
 

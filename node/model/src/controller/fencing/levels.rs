@@ -7,7 +7,7 @@ use super::disks;
 use crate::cluster::fencing::devices::Configured;
 use crate::cluster::fencing::topology::topology;
 use crate::cluster::status;
-use crate::orders::{Attempt, Device, FENCE, Operation, Reach, TARGET};
+use crate::orders::{Attempt, Device, FENCE, IF_LISTED, Operation, Reach, TARGET};
 
 /// Time limit for one device unless the configuration has another, in milliseconds.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;
@@ -18,6 +18,8 @@ pub(super) struct Level<'a> {
     target: &'a str,
     action: &'a str,
     pub(super) devices: Vec<&'a Configured>,
+    /// Whether these are all outlets that may feed the target, and not a level of the configuration.
+    pub(super) is_all_outlets: bool,
 }
 
 /// The levels to try in turn for an action on a node.
@@ -27,20 +29,29 @@ pub(super) fn levels<'a>(
     target: &'a str,
     action: &'a str,
 ) -> Vec<Level<'a>> {
-    let level = |devices| Level { cib, target, action, devices };
+    let level = |devices| Level { cib, target, action, devices, is_all_outlets: false };
     let able = || devices.iter().filter(|it| !it.is_watchdog() && it.can_fence(target));
     // Every device that has to let a node in does.
     let unfencing = Vec::from_iter(able().filter(|it| action == "on" && it.unfences));
     if !unfencing.is_empty() {
         return vec![level(unfencing)];
     }
-    // A level with a device that is not there cannot be had.
-    let named = |ids: Vec<&str>| ids.into_iter().map(|id| able().find(|it| it.id == id)).collect();
-    let groups: Vec<Vec<&Configured>> = match topology(cib, target) {
-        Some(topology) => topology.into_values().filter_map(named).collect(),
-        None => able().map(|device| vec![device]).collect(),
+    let mut levels: Vec<Level<'a>> = if let Some(topology) = topology(cib, target) {
+        // A level with a device that is not there cannot be had.
+        let named =
+            |ids: Vec<&str>| ids.into_iter().map(|id| able().find(|it| it.id == id)).collect();
+        topology.into_values().filter_map(named).map(level).collect()
+    } else {
+        // A second outlet is another supply of the machine, and never an alternative.
+        let (outlets, others): (Vec<_>, Vec<_>) = able().partition(|it| it.is_outlet());
+        let mut levels = Vec::from_iter(others.into_iter().map(|device| level(vec![device])));
+        if let Some(first) = able().position(Configured::is_outlet) {
+            levels.insert(first, Level { is_all_outlets: true, ..level(outlets) });
+        }
+        levels
     };
-    groups.into_iter().filter(|all| !all.iter().all(|it| it.is_heuristic())).map(level).collect()
+    levels.retain(|level| !level.devices.iter().all(|it| it.is_heuristic()));
+    levels
 }
 
 impl Level<'_> {
@@ -97,6 +108,9 @@ impl Level<'_> {
             .extend(is_usual.then(|| ("plug".into(), settings.argument("plug", target).into())));
         parameters.push(("action".into(), action.to_owned()));
         parameters.push((TARGET.into(), target.to_owned()));
+        if self.is_all_outlets && self.devices.len() > 1 {
+            parameters.push((IF_LISTED.into(), "true".into()));
+        }
         let mut operation = Operation {
             resource: device.id.clone(),
             agent: device.agent.clone(),

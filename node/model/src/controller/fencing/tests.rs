@@ -5,6 +5,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::fencing::devices::devices;
+use crate::controller::testing::Sim;
 
 fn cib(topology: &str) -> Document {
     let text = format!(
@@ -52,9 +53,51 @@ fn tried(topology: &str, target: &str, action: &str) -> String {
 
 #[test]
 fn without_a_topology_every_device_that_may_is_tried() {
-    assert_eq!(tried("", "n1", "off"), "ipmi:off | pdu1:off | pdu2:off");
+    assert_eq!(tried("", "n1", "off"), "ipmi:off | pdu1:off pdu2:off");
     let unlike = r#"<fencing-level id="l" target="n2" index="1" devices="pdu1"/>"#;
-    assert_eq!(tried(unlike, "n1", "off"), "ipmi:off | pdu1:off | pdu2:off");
+    assert_eq!(tried(unlike, "n1", "off"), "ipmi:off | pdu1:off pdu2:off");
+}
+
+#[test]
+fn all_outlets_of_a_node_are_off_together_or_none_counts() {
+    let disabled = r#"<meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes>"#;
+    let elsewhere = r#"<instance_attributes id="i"><nvpair id="l" name="pcmk_host_list" value="n2"/></instance_attributes>"#;
+    let (apc, wti, board) = (("fence_apc", ""), ("fence_wti", ""), ("fence_ipmilan", ""));
+    for (devices, expected) in [
+        (&[apc, apc][..], "0:off 1:off 0:on 1:on"),
+        (&[apc, board, wti, apc], "0:off 2:off 3:off 0:on 2:on 3:on | 1:reboot"),
+        (&[board, board, apc], "0:reboot | 1:reboot | 2:reboot"),
+        (&[apc, ("fence_apc", elsewhere), board], "0:reboot | 2:reboot"),
+        (&[apc, ("fence_wti", disabled), board, board], "2:reboot | 3:reboot"),
+        (&[apc, ("fence_wti", disabled)], "d1 may feed n1, and is disabled: enable or delete it"),
+    ] {
+        let resources =
+            String::from_iter(devices.iter().enumerate().map(|(at, (agent, inner))| {
+                format!(
+                    r#"<primitive id="d{at}" class="stonith" type="{agent}">{inner}</primitive>"#
+                )
+            }));
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes/>
+            <resources>{resources}</resources><constraints/></configuration></cib>"#
+        ));
+        sim.run(3_000);
+        let cluster = sim.leading().cluster();
+        let call = |Attempt { operation, .. }: &Attempt| {
+            format!("{}:{}", &operation.resource[1..], operation.parameter("action").unwrap())
+        };
+        let level = |level: &Vec<Attempt>| Vec::from_iter(level.iter().map(call)).join(" ");
+        let action = crate::cluster::plans::action::fencing(cluster.cib(), "n1");
+        let found = match assign(&action, cluster, |_| true) {
+            Assignment::Executor { work: Work::Fence(fencing), .. } => {
+                Vec::from_iter(fencing.levels.iter().map(level)).join(" | ")
+            }
+            Assignment::Executor { work, .. } => format!("{work:?}"),
+            Assignment::Impossible(reason) => reason,
+        };
+        assert_eq!(found, expected);
+    }
 }
 
 #[test]
@@ -132,7 +175,7 @@ fn a_level_that_cannot_be_had_is_left_out() {
         <fencing-level id="l3" target="n1" index="3" devices="pdu2"/>"#;
     assert_eq!(tried(levels, "n1", "off"), "pdu2:off");
     let broken = r#"<fencing-level id="l" target-pattern="(" index="1" devices="pdu1"/>"#;
-    assert_eq!(tried(broken, "n1", "off"), "ipmi:off | pdu1:off | pdu2:off");
+    assert_eq!(tried(broken, "n1", "off"), "ipmi:off | pdu1:off pdu2:off");
 }
 
 #[test]
@@ -254,10 +297,11 @@ fn a_parameter_from_a_rule_counts_like_any_other_on_the_nodes_of_that_rule() {
         ("pcmk_reboot_timeout", "7s"),
         ("pcmk_reboot_action", "off"),
     ] {
-        let [ruled, plain] =
-            [Some(7), None].map(|rack| with_parameter("fence_apc", parameter, rack));
+        let [ruled, plain] = [Some(7), None].map(|rack| with_parameter("fence_x", parameter, rack));
         assert_eq!(calls(&ruled, "n1"), calls(&plain, "n1"), "{parameter:?}");
-        assert_eq!(calls(&ruled, "n2"), calls(&cib(""), "n2"), "{parameter:?}");
+        let without = cib("").to_xml().replacen("fence_apc", "fence_x", 1);
+        let without = Document::parse(without.as_bytes(), &Limits::default()).unwrap();
+        assert_eq!(calls(&ruled, "n2"), calls(&without, "n2"), "{parameter:?}");
         assert_ne!(calls(&ruled, "n1"), calls(&ruled, "n2"), "{parameter:?}");
     }
 }

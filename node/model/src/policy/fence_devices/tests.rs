@@ -27,7 +27,6 @@ fn each_mistake_is_reported() {
     for (sound, wrong, expected) in [
         ("a,b,disk", "a,b", "'disk' fences no node"),
         (r#""unfencing""#, r#""nothing""#, "'disk' never gives a node its access back"),
-        (r#""n.""#, r#""n1""#, "'a' may fence n2 without 'b'"),
         (r#""n.""#, r#""*""#, "'l' has no effect"),
         (r#"pattern="n.""#, r#"attribute="rack" target-value="7""#, "'l' has no effect"),
         ("1,2", "1, 2", "'a' ignores '2'"),
@@ -37,4 +36,12 @@ fn each_mistake_is_reported() {
         let found = warnings(&SOUND.replace(sound, wrong));
         assert!(found.contains(expected), "{wrong}: {found}");
     }
+}
+
+#[test]
+fn only_the_supplies_of_an_unknown_agent_need_a_level() {
+    let without_level = SOUND.replace(r#""n.""#, r#""n1""#);
+    assert_eq!(warnings(&without_level), "");
+    let found = warnings(&without_level.replace("fence_apc", "fence_own"));
+    assert!(found.contains("'a' may fence n2 without 'b'"), "{found}");
 }

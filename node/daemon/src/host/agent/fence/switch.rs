@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_model::orders::{
-    Attempt, Device, Fencing, Operation, Outcome, ResultCode, Status, TARGET, fencing_report,
+    Attempt, Device, Fencing, IF_LISTED, Operation, Outcome, ResultCode, Status, TARGET,
+    fencing_report,
 };
 
 use super::Fence;
@@ -154,12 +155,14 @@ impl Fence {
         })
     }
 
-    /// The attempts of a level. An unfencing does without the devices that only list other nodes, unless all do.
+    /// The attempts of a level. An unfencing, or a level of all outlets, does without the devices that only list other
+    /// nodes, unless all do.
     async fn concerned<'l>(&self, level: &'l [Attempt], run: &Run) -> Vec<&'l Attempt> {
         let is_unfencing = level.iter().all(|it| it.operation.parameter("action") == Some("on"));
         let mut concerned = Vec::new();
         for attempt in level {
-            if !(is_unfencing && self.lists_others(&attempt.operation, run).await) {
+            let is_optional = is_unfencing || attempt.operation.parameter(IF_LISTED).is_some();
+            if !(is_optional && self.lists_others(&attempt.operation, run).await) {
                 concerned.push(attempt);
             }
         }
@@ -178,11 +181,13 @@ impl Fence {
         for level in &fencing.levels {
             let mut done = Vec::new();
             let mut failed = false;
+            // The first device has the delay, and the level may do without that device.
+            let mut delay_ms = level.first().map_or(0, |first| first.operation.start_delay_ms);
             for Attempt { operation, required } in self.concerned(level, &run).await {
                 if !required && !self.gives_back(operation).await {
                     continue;
                 }
-                let delay_ms = operation.start_delay_ms;
+                let delay_ms = std::mem::take(&mut delay_ms);
                 let at_rest = done.is_empty().then_some(at_rest);
                 let outcome = self.fence(operation, delay_ms, &run, at_rest).await;
                 let succeeded = outcome.code == ResultCode::OK;

@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use lockstep_model::orders::{Attempt, Fencing, TARGET};
+use lockstep_model::orders::{Attempt, Fencing, IF_LISTED, TARGET};
 
 use super::*;
 use crate::host::agent::{Agents, Services};
@@ -520,5 +520,21 @@ async fn only_an_unfencing_does_without_a_device_that_lists_other_nodes() {
         let outcome = shed.agents.fence(both, quiet()).await;
         let succeeded = (outcome.code == ResultCode::OK).then_some(&*outcome.reason);
         assert_eq!(succeeded, report, "{action} {hosts:?} {second:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_level_of_all_outlets_only_does_without_a_device_that_says_it_feeds_other_nodes() {
+    for (hosts, report) in [
+        (Some("n1"), Some("off of n2 by device-b")),
+        (Some("n2"), Some("off of n2 by device-a, off of n2 by device-b")),
+        (None, None),
+    ] {
+        let shed = Shed::new("on off list", "plug");
+        hosts.inspect(|hosts| shed.put("hosts", hosts));
+        let unnamed = (IF_LISTED, "true");
+        let both = level(&[("fence_a", "off", unnamed, true), ("fence_b", "off", LISTED, true)]);
+        let outcome = shed.agents.fence(both, quiet()).await;
+        assert_eq!((outcome.code == ResultCode::OK).then_some(&*outcome.reason), report);
     }
 }
