@@ -5,7 +5,7 @@ await_pcsd
 on n1 pcs host auth n1 n2 -u hacluster -p secret
 on n1 pcs cluster setup shop n1 n2 --start
 await has_votes n1 2
-on n1 lockstep fence create board1 fence_ipmilan n1 ip=10.77.1.1 pcmk_delay_base=5s
+on n1 lockstep fence create board1 fence_ipmilan n1 ip=10.77.1.1
 on n1 lockstep fence create board2 fence_ipmilan n2 ip=10.77.1.2
 on n1 lockstep resource create db ocf:heartbeat:Dummy
 on n1 lockstep constraint location db n2 --wait

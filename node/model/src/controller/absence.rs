@@ -128,8 +128,10 @@ impl Controller {
         };
         let (at_ms, mut queries) = (now.monotonic_ms, Vec::new());
         let mut switches = None;
+        let fences_at_ms = self.quorum_lost.as_ref().map_or(0, |it| it.take_over.waits_until_ms());
         for (node, absence) in &mut self.absences {
-            let within_ms = absence.lost_at_ms(self.settings.node_lost_ms).saturating_sub(at_ms);
+            let lost_at_ms = absence.lost_at_ms(self.settings.node_lost_ms);
+            let within_ms = lost_at_ms.max(fences_at_ms).saturating_sub(at_ms);
             let Power::Unknown { ask_at_ms, needs_ms } = absence.power else { continue };
             let is_due = at_ms >= ask_at_ms
                 && within_ms >= needs_ms

@@ -11,6 +11,7 @@ pub mod halves;
 pub(super) mod last_vote;
 pub(super) mod late_effects;
 mod levels;
+mod pace;
 pub(super) mod resets;
 pub(super) mod retry;
 pub(super) mod succession;
@@ -34,6 +35,7 @@ use crate::cluster::{Cluster, status};
 use crate::orders::{Attempt, Device, Fencing, Operation, TARGET, Work};
 use crate::sbd;
 use levels::{Level, cluster_timeout_ms, levels};
+pub(super) use pace::Pace;
 pub(crate) use switches::{Switches, TargetSwitches};
 
 /// The beginning of the reason for a fencing whose devices no node can operate.
@@ -160,11 +162,8 @@ fn assign_with(
             operation.parameters.push(("pcmk_host_check".into(), "none".into()));
         }
     }
-    // The engine has one of two nodes wait, so that the one with more to lose survives.
-    let priority_delay = parameter(action, "priority_fencing_delay").and_then(duration_ms);
     if let Some(first) = levels.first_mut().and_then(|level| level.first_mut()) {
-        first.operation.start_delay_ms =
-            priority_delay.and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
+        first.operation.start_delay_ms = priority_delay_ms(action);
     }
     let only = match levels.as_mut_slice() {
         // A single operation would wait for the device's other pills.
@@ -182,6 +181,12 @@ fn assign_with(
         }),
     };
     Assignment::Executor { node, work }
+}
+
+/// The delay by which the engine has one of two nodes wait, so that the one with more to lose survives.
+fn priority_delay_ms(action: &GraphAction) -> u64 {
+    let delay_ms = parameter(action, "priority_fencing_delay").and_then(duration_ms);
+    delay_ms.and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0)
 }
 
 /// Whether a node's fencing has to wait for that of others, which is under way.

@@ -4,9 +4,9 @@
 //! machine switched off, no other controller can decide anything. So a controller without a quorum
 //! first asks its group whether it may take over, and from which controllers
 //! (`lockstep_consensus::group::takeover`). Its own executor then switches those machines off,
-//! with the devices and delays that a plan would use. When all of them are confirmed to be off, the
-//! controller takes over. The next plans are those of a normal leader, and take into account what
-//! was done here.
+//! with the devices and delays that a plan would use, or after the other half's [`head_start`]. When
+//! all of them are confirmed to be off, the controller takes over. The next plans are those of a
+//! normal leader, and take into account what was done here.
 //!
 //! Nothing is stopped on this node meanwhile. If fencing fails, `no-quorum-policy` is applied,
 //! while fencing is tried again.
@@ -26,6 +26,7 @@ use crate::cluster::{digest_of, status};
 use crate::orders::{FromExecutor, Order, OrderKey, Report, ToExecutor, Work};
 
 mod by_hand;
+mod head_start;
 mod outlook;
 #[cfg(test)]
 mod tests;
@@ -111,6 +112,8 @@ enum Stage {
 struct Fences {
     attempt: u64,
     targets: Vec<Target>,
+    /// The end of the other half's head start.
+    waits_until_ms: u64,
     sent_ms: Option<u64>,
     /// When the attempt counts as failed.
     until_ms: u64,
@@ -268,6 +271,7 @@ impl Controller {
                 let is_due = |sent: u64| now.monotonic_ms.saturating_sub(sent) >= AGAIN_MS;
                 if let Some(peer) = self.peers.get(own)
                     && fences.sent_ms.is_none_or(is_due)
+                    && !fences.is_held_back(now, &self.absences)
                 {
                     fences.sent_ms = Some(now.monotonic_ms);
                     let open = fences.targets.iter().filter(|target| !target.is_off);
@@ -388,6 +392,7 @@ impl Controller {
         out: &mut Vec<Effect>,
     ) {
         let cluster_delay_ms = self.patience_ms();
+        let waits_until_ms = now.monotonic_ms.saturating_add(self.head_start_ms(now, &targets));
         let Some(lost) = &mut self.quorum_lost else {
             return;
         };
@@ -398,7 +403,7 @@ impl Controller {
         let orders = targets.iter().filter_map(|target| target.order.as_ref());
         let patience = |order: &Order| assignment::patience_ms(&order.work, cluster_delay_ms);
         let patience_ms = orders.map(patience).max().unwrap_or_default();
-        let until_ms = now.monotonic_ms.saturating_add(patience_ms);
+        let until_ms = waits_until_ms.saturating_add(patience_ms);
         let open = targets.iter().filter(|target| !target.is_off);
         self.aimed_at.retain(|_, aim| now.monotonic_ms < aim.until_ms);
         self.aimed_at.extend(open.clone().filter_map(|target| {
@@ -410,7 +415,8 @@ impl Controller {
         if !nodes.is_empty() {
             out.push(Effect::FencesToTakeOver { nodes });
         }
-        lost.take_over.stage = Stage::Fences(Fences { attempt, targets, sent_ms: None, until_ms });
+        lost.take_over.stage =
+            Stage::Fences(Fences { attempt, targets, waits_until_ms, sent_ms: None, until_ms });
         lost.take_over.end_fencing(out);
     }
 

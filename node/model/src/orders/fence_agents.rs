@@ -126,6 +126,22 @@ const OUTLET_AGENTS: &[&str] = &[
     "fence_wti",
 ];
 
+/// Agents of clouds, whose machines may run on for many seconds after the request to stop.
+const CLOUD_AGENTS: &[&str] = &[
+    "external/ec2",
+    "fence_aliyun",
+    "fence_aws",
+    "fence_azure_arm",
+    "fence_ecloud",
+    "fence_gce",
+    "fence_hetzner_cloud",
+    "fence_ibm_powervs",
+    "fence_ibm_vpc",
+    "fence_openstack",
+    "fence_ovh",
+    "fence_vmware_vcloud",
+];
+
 /// Agents that cut a machine off its disks or its network, and have to let it in again before it may run anything.
 const ACCESS_AGENTS: &[&str] = &[
     "fence_brocade",
@@ -194,4 +210,9 @@ pub fn controls_access(kind: &str) -> bool {
 /// Whether an agent switches outlets, so that a machine with a second supply survives it.
 pub(crate) fn switches_outlets(kind: &str) -> bool {
     OUTLET_AGENTS.contains(&kind)
+}
+
+/// Whether an agent asks a cloud to stop its target.
+pub(crate) fn asks_a_cloud(kind: &str) -> bool {
+    CLOUD_AGENTS.contains(&kind)
 }

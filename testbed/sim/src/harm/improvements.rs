@@ -184,6 +184,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "the head start",
+        page: "operate/two-nodes.md#which-machine-survives",
+        source: "node/model/src/controller/take_over/head_start.rs",
+        benefit: "two halves that lose contact do not switch each other off",
+        harm: "the services of the first machine are recovered 5 s later, or 30 s in a cloud, unless a device proves that it is off",
+        switch: "a delay for one of the machines",
+        is_compared: false,
+    },
+    Improvement {
         name: "sparing the last vote",
         page: "operate/fencing.md#how-the-cluster-fences",
         source: "node/model/src/controller/fencing/last_vote.rs",

@@ -46,13 +46,12 @@ pub(super) async fn cut_with_delay(story: &mut Story) -> Told {
     both_vote(story).await
 }
 
-/// The link is cut, without a delay for either side: the faster one continues, or both are switched
-/// off.
+/// The link is cut, without a configured delay: the first one continues, and nothing on it stops.
 pub(super) async fn cut_without_delay(story: &mut Story) -> Told {
     let before = story.witnessed()?;
+    let was_busy = runs_on(story, DATABASE).await? != 1;
     cut(story);
-    let what = "a node is fenced";
-    story.until_witnessed(what, before, SETTLES_WITHIN, is_fencing).await?;
+    goes_on(story, 1, before, was_busy).await?;
     story.machines.wire.heal();
     both_vote(story).await
 }

@@ -406,3 +406,75 @@ fn a_take_over_is_not_promised_without_an_executor_that_could_fence() {
     assert_eq!(sim.controller(0).outlook(), Outlook::NeedsConfirmation);
     assert_eq!(sim.controller(0).on_lost_quorum().as_deref(), Some(NO_EXECUTOR));
 }
+
+/// The seconds from the group's permission to the first order, if the controller of n1 has lost `absent`.
+fn wait_before_fencing(cib: &str, voters: &[&str], absent: &[&str], is_off: bool) -> u64 {
+    let mut sim = follower(&cib.replace(r#"value="n2""#, r#"value="a b n2 n3""#));
+    for node in voters.iter().filter(|node| !["n1", "n2"].contains(node)) {
+        sim.connect_stub(node);
+        sim.commit_node_up(node, 1, 1);
+    }
+    sim.deliver(0, Input::VotingNodes { nodes: voters.iter().map(|&it| it.into()).collect() });
+    sim.disconnect(|_, node| absent.contains(&node));
+    sim.deliver(0, Input::Quorum { has: false });
+    sim.pass_time(5_000);
+    let absent = (2..).zip(absent.iter().map(|&node| node.to_owned())).collect();
+    sim.deliver(0, Input::TakeOver(TakeOverAnswer::Prepared { attempt: 1, absent }));
+    let is_order =
+        |it: &Effect| matches!(it, Effect::Tell { message: ToExecutor::Alone { .. }, .. });
+    let tenths = (0..600).find(|_| {
+        let mut effects = sim.pass_time(100);
+        effects.extend(sim.deliver(0, Input::Answering { nodes: BTreeSet::new() }));
+        assert!(!acts(&effects), "no service stops meanwhile");
+        for effect in &effects {
+            if let Effect::AskPower(query) = effect {
+                sim.deliver(0, Input::Power { query: query.clone(), is_off });
+            }
+        }
+        effects.iter().any(is_order)
+    });
+    (tenths.expect("it fences") + 1) / 10
+}
+
+#[test]
+fn the_half_without_the_first_voter_waits() {
+    for (agent, voters, absent, seconds) in [
+        ("fence_ipmilan", &["n1", "n2"][..], &["n2"][..], 0),
+        ("fence_ipmilan", &["a", "n1"], &["a"], 5),
+        ("fence_apc", &["a", "n1"], &["a"], 5),
+        ("fence_aws", &["a", "n1"], &["a"], 30),
+        ("fence_ipmilan", &["a", "b", "n1", "n2"], &["a", "n2"], 5),
+        ("fence_ipmilan", &["a", "b", "n1", "n2"], &["b", "n2"], 0),
+    ] {
+        let waited = wait_before_fencing(&cib("", agent), voters, absent, false);
+        assert_eq!(waited, seconds, "{agent} without {absent:?}");
+    }
+}
+
+#[test]
+fn only_delays_that_decide_between_the_halves_replace_the_head_start() {
+    let priority = r#"<nvpair id="f" name="priority-fencing-delay" value="15s"/>"#;
+    for (options, devices, name, value, seconds) in [
+        ("", &[1][..], "pcmk_delay_base", "3s", 0),
+        ("", &[2], "pcmk_delay_base", "3s", 0),
+        ("", &[1], "delay", "3", 0),
+        ("", &[1, 2], "pcmk_delay_max", "9s", 0),
+        ("", &[1, 2], "pcmk_delay_base", "n1:3s", 0),
+        ("", &[1, 2], "pcmk_delay_base", "3s", 5),
+        (priority, &[], "", "", 5),
+    ] {
+        let mut cib = cib(options, "fence_ipmilan");
+        for on in devices {
+            let list = format!(r#"<nvpair id="l{on}""#);
+            let delay = format!(r#"<nvpair id="d{on}" name="{name}" value="{value}"/>{list}"#);
+            cib = cib.replace(&list, &delay);
+        }
+        let waited = wait_before_fencing(&cib, &["a", "n1"], &["a"], false);
+        assert_eq!(waited, seconds, "{options} {name}={value} on {devices:?}");
+    }
+}
+
+#[test]
+fn a_machine_that_is_off_gets_no_head_start() {
+    assert_eq!(wait_before_fencing(&cib("", "fence_ipmilan"), &["a", "n1"], &["a"], true), 0);
+}

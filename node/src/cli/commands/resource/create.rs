@@ -223,12 +223,6 @@ impl FenceArgs {
         }
         if !self.shared.disks.is_empty() {
             parameters.insert("devices".to_owned(), self.shared.disks.join(","));
-            // Two nodes that lose contact would reset each other.
-            if let [first, _] = nodes
-                && !parameters.keys().any(|name| name.starts_with("pcmk_delay_"))
-            {
-                parameters.insert("pcmk_delay_base".to_owned(), format!("{first}:5s"));
-            }
         }
         Ok(parameters)
     }
