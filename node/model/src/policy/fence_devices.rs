@@ -65,7 +65,13 @@ impl<'c> Setup<'c> {
         let in_levels = |node| Some(topology(cib, node)?.into_values().flatten().collect());
         Self {
             cib,
-            devices: devices::enabled(devices::of_state(cib, &cluster.state, constraints, now)),
+            devices: devices::enabled(devices::of_state(
+                cib,
+                &cluster.config,
+                &cluster.state,
+                constraints,
+                now,
+            )),
             nodes: machines.map(|node| (&*node.name, in_levels(&node.name))).collect(),
             has_unfencing: cluster.config.options.unfencing,
         }

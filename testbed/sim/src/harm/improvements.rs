@@ -193,6 +193,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "fencing from unhealthy nodes",
+        page: "operate/fencing.md#how-the-cluster-fences",
+        source: "node/model/src/cluster/fencing/devices.rs",
+        benefit: "a node is fenced although the others have bad health",
+        harm: "an overloaded node runs the fence agent slowly",
+        switch: "a location constraint",
+        is_compared: false,
+    },
+    Improvement {
         name: "sparing the last vote",
         page: "operate/fencing.md#how-the-cluster-fences",
         source: "node/model/src/controller/fencing/last_vote.rs",

@@ -1,12 +1,15 @@
 //! The fence devices of a configuration, and the nodes that may use them.
 //!
 //! A disabled device is not used. A device that a location constraint bans from a node is not used from that node:
-//! the operator knows that it does not work there, or must not. Rules may give it other parameters on each node.
+//! the operator knows that it does not work there, or must not. A node's health bans no device. Rules may give a device
+//! other parameters on each node.
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::config::{Attributes, Evaluation, Resource, Role, resolve};
-use lockstep_engine::constraint::{Constraints, unpack as constraints_of};
+use lockstep_engine::config::{
+    Attributes, Config, Evaluation, HealthStrategy, Resource, Role, resolve,
+};
+use lockstep_engine::constraint::{Constraints, Location, unpack as constraints_of};
 use lockstep_engine::id::{NodeId, ResourceId};
 use lockstep_engine::parse::Document;
 use lockstep_engine::state::{State, unpack as state_of};
@@ -175,7 +178,7 @@ fn read(cib: &Document, now: Timestamp) -> Vec<Configured> {
     let read = policy::guarded(|| {
         let (config, roster) = resolve(cib, now).ok()?;
         let state = state_of(cib, &config, roster, now);
-        Some(of_state(cib, &state, &constraints_of(cib, &config, &state, now), now))
+        Some(of_state(cib, &config, &state, &constraints_of(cib, &config, &state, now), now))
     });
     read.flatten().unwrap_or_default()
 }
@@ -183,6 +186,7 @@ fn read(cib: &Document, now: Timestamp) -> Vec<Configured> {
 /// All fence devices of a CIB that the engine has read, the disabled ones too.
 pub(crate) fn of_state(
     cib: &Document,
+    config: &Config,
     state: &State,
     constraints: &Constraints,
     now: Timestamp,
@@ -232,7 +236,7 @@ pub(crate) fn of_state(
                 Some(_) => said(EXACT_STATUS) == Some(true),
                 None => cuts_power == Some(true) && fence_agents::has_exact_status(&agent.agent),
             },
-            nodes: nodes_for(state, constraints, id, resource),
+            nodes: nodes_for(config, state, constraints, id, resource),
         });
     }
     devices
@@ -240,6 +244,7 @@ pub(crate) fn of_state(
 
 /// The nodes on which a device may run, by its locations; it need not run on all of them.
 fn nodes_for(
+    config: &Config,
     state: &State,
     constraints: &Constraints,
     id: ResourceId,
@@ -247,9 +252,15 @@ fn nodes_for(
 ) -> Vec<String> {
     let above = |id: &ResourceId| state.resources[*id].parent;
     let itself_and_above: Vec<ResourceId> = std::iter::successors(Some(id), above).collect();
+    let is_bad_health = |location: &Location| {
+        location.id == config.options.health_strategy.name()
+            && config.options.health_strategy != HealthStrategy::None
+            && location.nodes.iter().all(|(_, score)| score.is_negative())
+    };
     let locations = Vec::from_iter(constraints.locations.iter().filter(|location| {
         itself_and_above.contains(&location.resource)
             && matches!(location.role, None | Some(Role::Started))
+            && !is_bad_health(location)
     }));
     let score = |node: NodeId| -> Option<Score> {
         let mut total = resource.allowed.get(node).map(|entry| entry.score);

@@ -240,6 +240,36 @@ fn a_device_is_used_where_it_may_run_and_not_if_it_is_disabled() {
 }
 
 #[test]
+fn bad_health_bans_no_device() {
+    for (strategy, health) in [
+        ("progressive", "-10"),
+        ("migrate-on-red", "red"),
+        ("only-green", "yellow"),
+        ("custom", "-INFINITY"),
+    ] {
+        let text = format!(
+            r##"<cib><configuration><crm_config><cluster_property_set id="o">
+            <nvpair id="s" name="node-health-strategy" value="{strategy}"/></cluster_property_set></crm_config>
+            <nodes><node id="1" uname="n1"><instance_attributes id="i">
+              <nvpair id="h" name="#health-cpu" value="{health}"/></instance_attributes></node></nodes>
+            <resources><primitive id="free" class="stonith" type="fence_x"/>
+              <clone id="c"><primitive id="cloned" class="stonith" type="fence_x"/></clone>
+              <primitive id="banned" class="stonith" type="fence_x"/></resources>
+            <constraints><rsc_location id="l" rsc="banned" node="n1" score="-INFINITY"/></constraints>
+            </configuration><status/></cib>"##
+        );
+        let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+        let mut usable = devices(&cib, Timestamp::utc(0));
+        usable.retain(|device| device.may_be_used_from("n1"));
+        assert_eq!(
+            Vec::from_iter(usable.iter().map(|it| &*it.id)),
+            ["free", "cloned"],
+            "{strategy}"
+        );
+    }
+}
+
+#[test]
 fn nodes_with_a_plug_in_common_are_fenced_one_after_the_other() {
     let device = |id: &str, address: &str, map: &str| {
         format!(
