@@ -18,6 +18,7 @@ pub mod tenure;
 
 pub use capacity::Capacity;
 pub use device::{Ask, Device, Reach, lists};
+pub use fence_agents::{may_hide_suspension, switches_machines};
 pub(crate) use fencing::EXACT_STATUS;
 pub(crate) use fencing::fencing_devices;
 pub use fencing::{Attempt, FENCE, Fencing, IF_LISTED, TARGET, WATCHDOG_AGENT};

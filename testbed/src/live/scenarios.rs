@@ -105,7 +105,7 @@ pub fn all() -> Vec<Scenario> {
     let of_two = written! {
         "two-death", "one of two hosts loses its power: the other one continues", two_nodes::one_dies;
         "two-cut", "two hosts do not hear each other: one is to survive", two_nodes::cut_with_delay;
-        "two-race", "two hosts do not hear each other: the faster one survives", two_nodes::cut_without_delay;
+        "two-race", "two hosts do not hear each other: the first one survives", two_nodes::cut_without_delay;
         "two-flapping", "the cable between two hosts flaps for a minute", two_nodes::flapping;
         "two-blackout", "power fails for both of two hosts, and one comes back first", two_nodes::both_die;
         "two-survivor", "one of two hosts dies; the survivor is started again, alone", two_nodes::survivor_restarts;

@@ -142,6 +142,23 @@ const CLOUD_AGENTS: &[&str] = &[
     "fence_vmware_vcloud",
 ];
 
+/// Agents of hypervisors that may call a suspended guest off.
+const HYPERVISOR_AGENTS: &[&str] = &[
+    "fence_kubevirt",
+    "fence_ldom",
+    "fence_lpar",
+    "fence_nutanix_ahv",
+    "fence_ovm",
+    "fence_pve",
+    "fence_rhevm",
+    "fence_skalar",
+    "fence_vbox",
+    "fence_virsh",
+    "fence_vmware",
+    "fence_vmware_rest",
+    "fence_vmware_soap",
+];
+
 /// Agents that cut a machine off its disks or its network, and have to let it in again before it may run anything.
 const ACCESS_AGENTS: &[&str] = &[
     "fence_brocade",
@@ -155,9 +172,8 @@ const ACCESS_AGENTS: &[&str] = &[
 
 /// Agents whose status is "off" only if the machine has stopped. In every other state, they say "on" or fail.
 ///
-/// A hibernated machine also counts as stopped, and the "on" of its fencing resumes it with its services. `fence_pve`
-/// does that, and `fence_aws` and `fence_azure_arm` do not look for hibernation either. A longer wait would not help, so
-/// the manual forbids hibernation.
+/// A hibernated machine also counts as stopped, for example under `fence_pve`, `fence_aws` and `fence_azure_arm`. A
+/// longer wait would not help, so its fencing leaves it off ([`may_hide_suspension`]).
 ///
 /// Read an agent's source before you add it. Many say "off" for each state that they do not know: `fence_lpar` during a
 /// live migration, `fence_vmware_rest` for a suspended guest, `fence_xvm` for a guest of another host, and
@@ -215,4 +231,14 @@ pub(crate) fn switches_outlets(kind: &str) -> bool {
 /// Whether an agent asks a cloud to stop its target.
 pub(crate) fn asks_a_cloud(kind: &str) -> bool {
     CLOUD_AGENTS.contains(&kind)
+}
+
+/// Whether a machine that an agent calls off may only be suspended, so that `on` would resume its services.
+pub fn may_hide_suspension(kind: &str) -> bool {
+    HYPERVISOR_AGENTS.contains(&kind) || asks_a_cloud(kind)
+}
+
+/// Whether an agent is known to switch a whole machine, and not a supply that machines may share.
+pub fn switches_machines(kind: &str) -> bool {
+    POWER_AGENTS.contains(&kind) && !switches_outlets(kind)
 }

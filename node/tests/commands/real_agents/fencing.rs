@@ -1,12 +1,14 @@
 //! Fence agents of Debian's `fence-agents`, called as executors call them: one against a board that `ipmi_sim` plays on
-//! loopback, and one on their library that takes longer than the library itself allows.
+//! loopback, one against a stand-in for `virsh`, and one on their library that takes longer than the library allows.
 
 use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
-use lockstep_model::orders::{FENCE, Operation, Outcome, ResultCode, TARGET};
+use lockstep_model::orders::{Attempt, FENCE, Fencing, Operation, Outcome, ResultCode, TARGET};
+use tokio::runtime::Runtime;
 
 use lockstep_daemon::host::agent::{Agents, Run, Services, Site};
 
@@ -42,15 +44,35 @@ fn agents(folder: &Path) -> Agents {
     })
 }
 
-/// Has a device do something to n2.
-fn fence(agents: &Agents, agent: &str, action: &str, parameters: &[(&str, &str)]) -> Outcome {
+/// The order that has a device do something to n2.
+fn order(agent: &str, action: &str, parameters: &[(&str, &str)]) -> Operation {
     let about = [("pcmk_host_list", "n2"), ("plug", "n2"), (TARGET, "n2"), ("action", action)];
     let mut operation = Operation::alone(agent.parse().unwrap(), FENCE);
     operation.timeout_ms = TIMEOUT_MS;
     let all = parameters.iter().chain(&about);
     operation.parameters = all.map(|(name, value)| ((*name).into(), (*value).into())).collect();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(agents.run(operation, Run::by_hand()))
+    operation
+}
+
+fn runtime() -> Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
+}
+
+/// Carries out such an order, with what it leaves to the background.
+fn fence(agents: &Agents, agent: &str, action: &str, parameters: &[(&str, &str)]) -> Outcome {
+    let runtime = runtime();
+    let outcome = runtime.block_on(agents.run(order(agent, action, parameters), Run::by_hand()));
+    finish(&runtime);
+    outcome
+}
+
+/// Waits for the tasks in the background.
+fn finish(runtime: &Runtime) {
+    runtime.block_on(async {
+        while runtime.metrics().num_alive_tasks() > 0 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    });
 }
 
 /// A management board, which ends with the test.
@@ -137,6 +159,66 @@ fn a_management_board_takes_and_gives_power() {
     let refused = fence(&agents, "stonith:fence_ipmilan", "off", &stranger);
     assert_ne!(refused.code, ResultCode::OK);
     assert_eq!(calls(), "off\non\noff\non\n");
+}
+
+/// Stands for the login on a hypervisor: a shell that finds the stand-in for `virsh`.
+const SSH: &str = r#"#!/bin/sh
+PATH=${0%/*}:$PATH PS1='[EXPECT]# ' exec bash --noprofile --norc
+"#;
+
+/// A guest whose state is in a file. A start has no effect until the file `repaired` exists.
+const VIRSH: &str = r#"#!/bin/sh
+cd "${0%/*}"
+case $1 in
+domstate) [ ! -e starting ] || [ ! -e repaired ] || echo running >state; cat state ;;
+destroy) echo destroy >>calls; echo "shut off" >state ;;
+start) echo start >>calls; touch starting ;;
+esac
+"#;
+
+#[test]
+fn a_guest_counts_as_fenced_before_it_is_on_again_and_is_never_resumed() {
+    const NEEDS: [&str; 1] = ["/usr/sbin/fence_virsh"];
+    if !can_run("a_guest_counts_as_fenced_before_it_is_on_again_and_is_never_resumed", &NEEDS) {
+        return;
+    }
+    // A guest that was saved to its disk is "shut off", like one that has died.
+    for (state, expected) in
+        [("running", "destroy\nstart\n"), ("shut off", ""), ("pmsuspended", "")]
+    {
+        for is_level in [false, true] {
+            let folder = tempfile::tempdir().unwrap();
+            let at = |name: &str| folder.path().join(name);
+            write_program(&at("ssh"), SSH);
+            write_program(&at("virsh"), VIRSH);
+            std::fs::write(at("state"), format!("{state}\n")).unwrap();
+            let ssh = at("ssh").display().to_string();
+            let device = [
+                ("ip", "127.0.0.1"),
+                ("username", "root"),
+                ("identity_file", &ssh),
+                ("ssh_path", &ssh),
+            ];
+            let step = |action, required| Attempt {
+                operation: order("stonith:fence_virsh", action, &device),
+                required,
+            };
+            let level = if is_level {
+                vec![step("off", true), step("on", false)]
+            } else {
+                vec![step("reboot", true)]
+            };
+            let fencing = Fencing { lane: "fencing n2".into(), levels: vec![level] };
+            let runtime = runtime();
+            let outcome = runtime.block_on(agents(folder.path()).fence(fencing, Run::by_hand()));
+            assert_eq!(outcome.code, ResultCode::OK, "{state}: {outcome:?}");
+            assert!(!at("starting").exists(), "the fencing has waited for the start");
+            std::fs::write(at("repaired"), "").unwrap();
+            finish(&runtime);
+            let calls = std::fs::read_to_string(at("calls")).unwrap_or_default();
+            assert_eq!(calls, expected, "{state}, in a level: {is_level}");
+        }
+    }
 }
 
 /// An agent whose switch takes 25 s. The agents' library gives up after 20 s, unless it knows that its caller

@@ -202,6 +202,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "reboots in two steps",
+        page: "operate/fencing.md#the-board-still-answers",
+        source: "node/daemon/src/host/agent/fence/reboot.rs",
+        benefit: "a machine that cannot be switched on is fenced, and a suspended guest is not resumed",
+        harm: "a guest that has died stays off; so does a machine whose fencing node fails between the steps",
+        switch: "`pcmk_reboot_action=reboot`",
+        is_compared: false,
+    },
+    Improvement {
         name: "sparing the last vote",
         page: "operate/fencing.md#how-the-cluster-fences",
         source: "node/model/src/controller/fencing/last_vote.rs",

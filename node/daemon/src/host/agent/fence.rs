@@ -13,6 +13,7 @@
 //! | `glue.rs` | how plug-ins of cluster-glue are called |
 //! | `input.rs` | what the agent reads |
 //! | `reach.rs` | whether a device can fence a node |
+//! | `reboot.rs` | when a fenced machine is switched on again |
 //! | `switch.rs` | when a node is fenced |
 
 mod check;
@@ -20,6 +21,7 @@ mod disks;
 pub mod glue;
 mod input;
 mod reach;
+mod reboot;
 mod switch;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -39,7 +41,6 @@ use lockstep_model::sbd;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::metadata::Metadata;
-use super::ocf::read_result;
 use super::process::{self, Finished, Invocation};
 use super::stand_in::nodes_of;
 use super::{Agent, Pending, Run, Site, power};
@@ -257,28 +258,33 @@ impl Fence {
         if self.uses_disks(&operation.agent.kind) {
             return self.disks.call(operation, action, &self.site.node).await;
         }
+        let limit = Device::new(&operation.parameters).action_limit();
+        let _room = self.room(&operation.resource, limit).await;
+        self.call_agent(operation, action, run).await
+    }
+
+    /// Runs the agent for an action, without regard to the device's other actions.
+    async fn call_agent(&self, operation: &Operation, action: &str, run: &Run) -> Outcome {
         let device = Device::new(&operation.parameters);
         let clock = Clock::start();
         let timeout_ms = device.timeout_ms(action).unwrap_or(operation.timeout_ms);
-        let _room = self.room(&operation.resource, device.action_limit()).await;
-        let begun_ms = clock.monotonic_ms();
         let tries = device.tries(action);
         for attempt in 1.. {
             let mut this = operation.clone();
-            let spent_ms = clock.monotonic_ms().saturating_sub(begun_ms);
+            let spent_ms = clock.monotonic_ms();
             // 0 means no limit.
             this.timeout_ms = timeout_ms.saturating_sub(spent_ms).max(timeout_ms.min(1));
             let agents = device.action(action);
             let outcome = match self.ask(&this, agents, run).await {
                 Ok(finished) => {
                     this.timeout_ms = timeout_ms;
-                    read_result(&this, finished)
+                    reboot::read_switching(&this, finished)
                 }
                 Err(outcome) => return outcome,
             };
             let answered = outcome.status == Status::Done;
             let is_state = action == "status" && outcome.code == IS_OFF;
-            let spent_ms = clock.monotonic_ms().saturating_sub(begun_ms);
+            let spent_ms = clock.monotonic_ms();
             // One for which little time is left would only hide why the others failed.
             let is_late = timeout_ms > 0 && spent_ms >= timeout_ms / 10 * 7;
             let is_last = attempt >= tries || is_late;

@@ -6,21 +6,6 @@ use lockstep_model::orders::{Device, Operation, TARGET};
 
 use crate::host::agent::metadata::Metadata;
 
-/// The agents of management boards, which cut the power at once. Others, such as those of clouds, may need all of their time.
-const BOARD_AGENTS: [&str; 8] = [
-    "fence_idrac",
-    "fence_ilo3",
-    "fence_ilo4",
-    "fence_ilo5",
-    "fence_imm",
-    "fence_ipmilan",
-    "fence_ipmilanplus",
-    "fence_redfish",
-];
-const DISABLE_TIMEOUT: &str = "disable_timeout";
-/// The agents' own default for `power_timeout`.
-const POWER_TIMEOUT_S: u64 = 20;
-
 /// The agent's standard input: the action, the target, and the device's parameters without those
 /// that are only for the cluster.
 pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Metadata>) -> String {
@@ -43,9 +28,6 @@ pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Met
             let _ = writeln!(input, "{name}={value}");
         }
     }
-    if action == "reboot" && metadata.is_some_and(|it| it.has_parameter(DISABLE_TIMEOUT)) {
-        input += &limit_of_board(operation);
-    }
     let Some(target) = target else { return input };
     let mut plug = device.argument(argument, target);
     // An agent that has both takes `port` for the older name of `plug`.
@@ -60,24 +42,6 @@ pub fn standard_input(operation: &Operation, action: &str, metadata: Option<&Met
         }
     }
     input
-}
-
-/// The parameters with which a board's agent gives up on a machine that does not come on again, as after the failure of
-/// its power supply. By default it waits without end, so the fencing fails although the machine is off.
-fn limit_of_board(operation: &Operation) -> String {
-    let is_given =
-        |name: &str| operation.parameters.iter().any(|(own, _)| own.replace('-', "_") == name);
-    if !BOARD_AGENTS.contains(&operation.agent.kind.as_str()) || is_given(DISABLE_TIMEOUT) {
-        return String::new();
-    }
-    let mut lines = format!("{DISABLE_TIMEOUT}=false\n");
-    // The limit also holds for switching off. A slow board has a long timeout, so the limit grows with that.
-    let timeout_ms = Device::new(&operation.parameters).timeout_ms("reboot");
-    let limit_s = timeout_ms.unwrap_or(operation.timeout_ms) / 3_000;
-    if limit_s > POWER_TIMEOUT_S && !is_given("power_timeout") {
-        let _ = writeln!(lines, "power_timeout={limit_s}");
-    }
-    lines
 }
 
 /// Whether a parameter is only for the cluster.

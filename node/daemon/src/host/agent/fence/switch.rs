@@ -3,6 +3,7 @@
 //! When a device says that it did what was wanted, to all plugs of the node; of several devices
 //! together, when each of them says so. What is switched on again afterwards does not count.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -12,6 +13,7 @@ use lockstep_model::orders::{
 };
 
 use super::Fence;
+use super::reboot::stays_off;
 use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
 use crate::host::agent::ocf::complete_reason;
@@ -23,7 +25,7 @@ impl Fence {
     /// Fences with one device, after the delay that the cluster wants besides the device's own. The reason of a failure
     /// begins with the name of the device.
     pub(super) async fn fence(
-        &self,
+        self: &Arc<Self>,
         operation: &Operation,
         delay_ms: u64,
         run: &Run,
@@ -37,7 +39,7 @@ impl Fence {
     }
 
     async fn attempt(
-        &self,
+        self: &Arc<Self>,
         operation: &Operation,
         delay_ms: u64,
         run: &Run,
@@ -77,9 +79,14 @@ impl Fence {
             let delay_ms = delay_ms.saturating_add(base_ms + random_below(max_ms - base_ms));
             tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         }
-        let mut outcome = self.switch(operation, action, target, run).await;
+        let mut outcome = if action == "reboot" && self.reboots_in_steps(operation).await {
+            self.reboot_in_steps(operation, target, run).await
+        } else {
+            self.switch(operation, action, target, run).await
+        };
         complete_reason(&mut outcome);
         if outcome.code == ResultCode::OK {
+            let action = if stays_off(operation, &outcome) { "off" } else { action };
             outcome.reason = fencing_report(action, target, &operation.resource);
         } else if outcome.reason.is_empty() {
             // No line is marked as an error. The last one may be any command that the agent ran.
@@ -90,7 +97,7 @@ impl Fence {
     }
 
     /// Has all plugs of a node switched.
-    async fn switch(
+    pub(super) async fn switch(
         &self,
         operation: &Operation,
         action: &str,
@@ -127,8 +134,8 @@ impl Fence {
                 return switched;
             }
         }
-        let stays_off = action != "reboot" || !self.gives_back(operation).await;
-        for plug in plugs.iter().filter(|_| !stays_off) {
+        let gives_back = action == "reboot" && self.gives_back(operation).await;
+        for plug in plugs.iter().filter(|_| gives_back) {
             let Some(left_ms) = left_ms() else { break };
             let one = with_plug(operation, target, plug, left_ms);
             let switched = self.call(&one, "on", run).await;
@@ -141,7 +148,7 @@ impl Fence {
     }
 
     /// Whether a device is to give power back after all plugs and devices of a reboot took it away.
-    async fn gives_back(&self, operation: &Operation) -> bool {
+    pub(super) async fn gives_back(&self, operation: &Operation) -> bool {
         if Device::new(&operation.parameters).action("reboot") == "off" {
             return false;
         }
@@ -171,7 +178,7 @@ impl Fence {
 
     /// Fences with one device after the other.
     pub(in crate::host::agent) async fn carry_out(
-        &self,
+        self: &Arc<Self>,
         fencing: Fencing,
         run: Run,
         at_rest: AtRest<'_>,
@@ -180,18 +187,27 @@ impl Fence {
         let mut last = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, "");
         for level in &fencing.levels {
             let mut done = Vec::new();
+            let mut left_off = Vec::new();
             let mut failed = false;
             // The first device has the delay, and the level may do without that device.
             let mut delay_ms = level.first().map_or(0, |first| first.operation.start_delay_ms);
             for Attempt { operation, required } in self.concerned(level, &run).await {
-                if !required && !self.gives_back(operation).await {
-                    continue;
+                if !required {
+                    if left_off.contains(&&operation.resource) || !self.gives_back(operation).await
+                    {
+                        continue;
+                    }
+                    if self.reboots_in_steps(operation).await {
+                        self.switch_on(operation, &run).await;
+                        continue;
+                    }
                 }
                 let delay_ms = std::mem::take(&mut delay_ms);
                 let at_rest = done.is_empty().then_some(at_rest);
                 let outcome = self.fence(operation, delay_ms, &run, at_rest).await;
                 let succeeded = outcome.code == ResultCode::OK;
                 done.extend(succeeded.then(|| outcome.reason.clone()));
+                left_off.extend(stays_off(operation, &outcome).then_some(&operation.resource));
                 if !succeeded {
                     let device = &operation.resource;
                     tracing::warn!(device, order = run.order, reason = outcome.reason, "failed");

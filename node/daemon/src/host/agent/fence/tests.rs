@@ -200,27 +200,30 @@ async fn a_disk_is_given_back_to_the_machine_that_asks_for_it() {
     assert_eq!(shed.calls(), ["action=on nodename=n1 plug=n1", "action=off nodename=n2 plug=n2"]);
 }
 
-#[test]
-fn a_board_does_not_wait_without_end_for_a_machine_that_stays_off() {
-    let text = r#"<resource-agent name="a"><parameters><parameter name="disable_timeout"/></parameters></resource-agent>"#;
-    let metadata = crate::host::agent::metadata::Metadata::parse(text.as_bytes()).unwrap();
-    let slow = ("pcmk_reboot_timeout", "300s");
-    for (agent, action, own, expected) in [
-        ("fence_ipmilan", "reboot", &[][..], "disable_timeout=false"),
-        ("fence_ipmilan", "reboot", &[slow], "disable_timeout=false power_timeout=100"),
-        (
-            "fence_ipmilan",
-            "reboot",
-            &[slow, ("power_timeout", "9")],
-            "power_timeout=9 disable_timeout=false",
-        ),
-        ("fence_ipmilan", "reboot", &[("disable_timeout", "true")], "disable_timeout=true"),
-        ("fence_ipmilan", "off", &[], ""),
-        ("fence_aws", "reboot", &[], ""),
+#[tokio::test]
+async fn only_the_usual_reboot_of_the_library_is_taken_in_steps() {
+    let library = r#"plug"/><parameter name="disable_timeout"#;
+    let cycles = format!(
+        r#"{library}"/><parameter name="method"><content default="cycle"/></parameter><parameter name="x"#
+    );
+    for (actions, parameters, own, expected) in [
+        ("on off reboot", library, LISTED, "off on"),
+        ("on off reboot", "plug", LISTED, "reboot"),
+        ("reboot", library, LISTED, "reboot"),
+        ("on off reboot", library, ("method", "cycle"), "reboot"),
+        ("on off reboot", &cycles, LISTED, "reboot"),
+        ("on off reboot", &cycles, ("method", "onoff"), "off on"),
+        ("on off reboot", library, ("pcmk_reboot_action", "reboot"), "reboot"),
+        ("on off reboot", library, ("pcmk_reboot_action", "off"), "off"),
     ] {
-        let input = standard_input(&fence(agent, action, own), action, Some(&metadata));
-        let limits = Vec::from_iter(input.lines().filter(|line| line.contains("_timeout")));
-        assert_eq!(limits.join(" "), expected, "{agent} {action} {own:?}");
+        let shed = Shed::new(actions, parameters);
+        shed.put("on", "no\n");
+        let outcome = shed.fence("fence_a", "reboot", &[own, ("pcmk_on_retries", "1")]).await;
+        assert_eq!(outcome.reason, "reboot of n2 by device-a");
+        let calls = shed.calls();
+        let called =
+            calls.iter().filter_map(|call| call.split(' ').next()?.strip_prefix("action="));
+        assert_eq!(Vec::from_iter(called).join(" "), expected, "{actions} {parameters} {own:?}");
     }
 }
 
