@@ -211,6 +211,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "`off` for storage devices",
+        page: "operate/fencing.md#kinds-of-devices",
+        source: "node/model/src/controller/fencing/levels.rs",
+        benefit: "an agent's `reboot` does not give the storage back",
+        harm: "a power switch with `provides=unfencing` leaves its machine off",
+        switch: "`pcmk_reboot_action=reboot`",
+        is_compared: false,
+    },
+    Improvement {
         name: "sparing the last vote",
         page: "operate/fencing.md#how-the-cluster-fences",
         source: "node/model/src/controller/fencing/last_vote.rs",

@@ -84,11 +84,15 @@ impl Level<'_> {
 
     /// Whether a reboot is split into `off` for all devices, and then `on` for the supplies of power.
     fn is_split(&self, node: &str) -> bool {
-        let plugs = |it: &Configured| Device::new(it.parameters_on(node)).plugs(self.target).len();
         match self.devices[..] {
             _ if self.action != "reboot" => false,
-            // An executor would switch several plugs off and on again.
-            [only] => only.only_takes_access() && plugs(only) > 1,
+            [only] if only.only_takes_access() => {
+                let settings = Device::new(only.parameters_on(node));
+                // The agent's own reboot may give the storage back, and an executor would switch several plugs on again.
+                only.unfences && settings.get("pcmk_reboot_action").is_none()
+                    || settings.plugs(self.target).len() > 1
+            }
+            [_] => false,
             _ => true,
         }
     }
@@ -111,12 +115,15 @@ impl Level<'_> {
         if self.is_all_outlets && self.devices.len() > 1 {
             parameters.push((IF_LISTED.into(), "true".into()));
         }
+        // A single device keeps the timeout of the reboot that its `off` replaces.
+        let of_reboot = || settings.timeout_ms(self.action).filter(|_| self.devices.len() == 1);
+        let timeout_ms = settings.timeout_ms(action).or_else(of_reboot);
         let mut operation = Operation {
             resource: device.id.clone(),
             agent: device.agent.clone(),
             task: FENCE.to_owned(),
             interval_ms: 0,
-            timeout_ms: settings.timeout_ms(action).unwrap_or_else(|| cluster_timeout_ms(cib)),
+            timeout_ms: timeout_ms.unwrap_or_else(|| cluster_timeout_ms(cib)),
             start_delay_ms: 0,
             parameters,
         };

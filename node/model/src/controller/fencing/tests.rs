@@ -146,6 +146,21 @@ fn a_fencing_gives_back_the_power_and_never_the_storage() {
 }
 
 #[test]
+fn a_storage_device_gets_off_unless_an_operator_names_its_reboot() {
+    for (parameter, action, timeout_ms) in [
+        (("pcmk_reboot_timeout", "7s"), "off", 7_000),
+        (("pcmk_reboot_action", "cut"), "reboot", 90_000),
+    ] {
+        let levels = of_cib(&with_parameter("fence_brocade", parameter, None), "n1", "reboot");
+        let [Attempt { operation, .. }] = &levels[1][..] else { panic!("{levels:?}") };
+        assert_eq!(
+            (operation.parameter("action"), operation.timeout_ms),
+            (Some(action), timeout_ms)
+        );
+    }
+}
+
+#[test]
 fn a_heuristic_alone_fences_no_node() {
     let levels = r#"<fencing-level id="l1" target="n1" index="1" devices="ipmi"/>
         <fencing-level id="l2" target="n1" index="2" devices="ipmi,pdu1"/>"#;
