@@ -39,6 +39,12 @@ impl Process {
         Self::of(std::process::id())
     }
 
+    /// All processes of this namespace.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+        entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).map(Self::of)
+    }
+
     /// The start time that a process would get now.
     pub fn start_time_now() -> u64 {
         let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
@@ -68,6 +74,13 @@ impl Process {
     /// Whether it is still running, and not a zombie.
     pub fn is_running(self) -> bool {
         self.is_alive() && field(self.id, 0).is_some_and(|state| state != "Z")
+    }
+
+    /// Whether all of its threads have ended. The first one can be a zombie while another one hangs.
+    pub fn has_ended(self) -> bool {
+        const THREADS: usize = 17;
+        let has_threads = || field(self.id, THREADS).is_some_and(|it| it != "0" && it != "1");
+        !(self.is_running() || self.is_alive() && has_threads())
     }
 
     /// Sends SIGKILL if it still exists. Returns whether it did.

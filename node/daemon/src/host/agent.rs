@@ -6,7 +6,7 @@
 
 pub mod bundled;
 mod check;
-mod deadline;
+pub(crate) mod deadline;
 mod environment;
 pub mod fence;
 pub mod gate;
@@ -42,6 +42,8 @@ pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
 pub use ocf::read_result;
+pub(crate) use ocf::variables_of_order;
+pub(crate) use systemd::scope_name;
 
 /// The settings of a node that its agents depend on.
 #[derive(Clone, Debug)]
@@ -387,8 +389,7 @@ impl Agents {
     }
 
     fn run_by_class(&self, operation: Operation, mut run: Run) -> Pending<Outcome> {
-        let is_script = matches!(operation.agent.class.as_str(), "ocf" | "lsb");
-        if is_script && operation.changes_state() && operation.task != "stop" {
+        if operation.may_launch() {
             run = self.systemd.in_own_scope(&operation.resource, run);
         }
         self.of_class(&operation.agent.class).run(operation, run)

@@ -25,7 +25,8 @@
 //! | `directory.rs` | the addresses of the controllers, and which of them is believed |
 //! | `dial.rs` | a connection to each of them |
 //! | `guests.rs` | corrects `VirtualDomain` by the hypervisor and the guest's process, and follows migrations |
-//! | `logins.rs` | the login sessions that agents open, for `lockstep-kill` |
+//! | `failed_starts.rs`, `offspring.rs` | ends the processes that a failed start has left, and finds them |
+//! | `logins.rs` | the login sessions that agents open |
 //! | `scrub.rs` | finds damage to the journal and the lock, while they can still be written again |
 //! | `stall.rs` | ends an executor whose disk neither writes nor fails |
 //! | `symptoms.rs` | signs of a failure, which make a monitor due |
@@ -41,6 +42,7 @@ mod container;
 pub mod departure;
 mod dial;
 mod directory;
+mod failed_starts;
 mod guests;
 pub mod journal;
 mod keeper;
@@ -48,6 +50,7 @@ mod leftovers;
 pub mod log_file;
 mod logins;
 mod name_trials;
+mod offspring;
 mod pid_files;
 mod relay;
 mod rollout;
@@ -56,6 +59,7 @@ mod scrub;
 pub mod shell;
 mod stall;
 mod store;
+mod stored_set;
 mod survivors;
 mod symptoms;
 pub(crate) mod tenancy_file;

@@ -102,6 +102,13 @@ impl Operation {
         self.interval_ms == 0 && !OBSERVING.contains(&self.task.as_str())
     }
 
+    /// Whether its agent is a script that may leave a daemon behind.
+    pub fn may_launch(&self) -> bool {
+        matches!(self.agent.class.as_str(), "ocf" | "lsb" | "service")
+            && self.changes_state()
+            && self.task != "stop"
+    }
+
     /// The processes to kill if the agent does not end in time. With `on-fail=block` an operator decides what
     /// happens to the service: a database that is still starting must not be killed (as with Pacemaker's
     /// `SVC_ACTION_LEAVE_GROUP`).

@@ -274,6 +274,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "ending what a failed start has left",
+        page: "reference/agents.md#after-a-failed-start",
+        source: "node/daemon/src/host/executor/failed_starts.rs",
+        benefit: "a daemon that was not ready in time does not run twice",
+        harm: "a database in recovery is killed, and has to begin again; if it cannot be killed, its node is fenced",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

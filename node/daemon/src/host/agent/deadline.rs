@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 const STEP: Duration = Duration::from_secs(1);
 
 /// Waits for `work`. Returns `None` if it has not ended within the timeout.
-pub(super) async fn within<T>(
+pub(crate) async fn within<T>(
     timeout: Option<Duration>,
     work: impl Future<Output = T>,
 ) -> Option<T> {

@@ -19,6 +19,9 @@ use super::{Agent, Callbacks, Pending, Run, Site};
 /// The provider whose agents are part of this binary.
 pub(crate) const BUNDLED_PROVIDER: &str = "lockstep";
 
+const ORDER: &str = "LOCKSTEP_ORDER";
+const STATE_DIR: &str = "LOCKSTEP_STATE_DIR";
+
 /// Agents call the usual tools by name.
 const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -162,12 +165,18 @@ pub(super) fn common_environment(site: &Site, order: &str) -> Vec<(OsString, OsS
     }
     // Ours: which order this run belongs to, so that an agent's own log can name it.
     set("LOCKSTEP_NODE", site.node.as_ref());
-    set("LOCKSTEP_ORDER", order.as_ref());
-    set("LOCKSTEP_STATE_DIR", site.bundled_state_dir.as_os_str());
+    set(ORDER, order.as_ref());
+    set(STATE_DIR, site.bundled_state_dir.as_os_str());
     if let Some(witness) = &site.witness {
         set("LOCKSTEP_WITNESS", witness.as_os_str());
     }
     all
+}
+
+/// The entries of an agent's environment that tell its order from all others, also from those of other clusters.
+pub(crate) fn variables_of_order(site: &Site, order: &str) -> Vec<Vec<u8>> {
+    let all = [(ORDER, OsStr::new(order)), (STATE_DIR, site.bundled_state_dir.as_os_str())];
+    all.map(|(name, value)| [name.as_bytes(), b"=", value.as_encoded_bytes()].concat()).into()
 }
 
 /// The search path of agents. The tools that ask the cluster come first.

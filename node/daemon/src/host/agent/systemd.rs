@@ -26,6 +26,7 @@ use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use zbus::OwnedObjectPath;
 
 use self::manager::{Job, Manager, ManagerError};
+pub(crate) use self::scope::name as scope_name;
 use self::unit::Override;
 use super::deadline::within;
 use super::metadata::{Described, service_description};

@@ -1,4 +1,4 @@
-//! Remembers the login sessions that agents open, so that `lockstep-kill` reaches the daemons in them.
+//! Remembers the login sessions that agents open, so that a stop can reach the daemons in them.
 //!
 //! With `su -` or `runuser -`, `pam_systemd` moves a process out of its agent's scope. Nothing shows afterwards who has
 //! opened that session, so the agent's descendants are looked at while it runs. A very short login can be missed.
@@ -75,35 +75,47 @@ impl Logins {
         let _ = spawn_blocking(kill).await;
     }
 
+    /// The processes in the sessions of a resource.
+    pub(super) async fn members(&self, resource: &str) -> Vec<Process> {
+        let sessions = self.sessions.borrow().get(resource).cloned().unwrap_or_default();
+        let session_of = self.session_of;
+        let search = move || {
+            let all = sessions.iter().map(|(name, seen)| (members(name, session_of), *seen));
+            all.filter(|(all, seen)| is_same_session(all, *seen)).flat_map(|(all, _)| all).collect()
+        };
+        spawn_blocking(search).await.unwrap_or_default()
+    }
+
     pub(super) fn forget(&self, resource: &str) {
         self.sessions.send_if_modified(|all| all.remove(resource).is_some());
     }
 }
 
+fn members(session: &str, session_of: fn(u32) -> Option<String>) -> Vec<Process> {
+    Process::all().filter(|it| session_of(it.id).as_deref() == Some(session)).collect()
+}
+
+/// After a restart of logind, a later session can have the same name.
+fn is_same_session(members: &[Process], seen: u64) -> bool {
+    members.iter().any(|it| (1..=seen + SLACK_TICKS).contains(&it.started))
+}
+
 fn kill_session(session: &str, seen: u64, session_of: fn(u32) -> Option<String>) {
-    let members = || {
-        let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-        let ids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        Vec::from_iter(
-            ids.map(Process::of).filter(|it| session_of(it.id).as_deref() == Some(session)),
-        )
-    };
-    let (mut left, mut killed) = (members(), Vec::new());
-    // After a restart of logind, a later session can have the same name.
-    if !left.iter().any(|it| (1..=seen + SLACK_TICKS).contains(&it.started)) {
+    let (mut left, mut killed) = (members(session, session_of), Vec::new());
+    if !is_same_session(&left, seen) {
         return;
     }
     // A process may have forked meanwhile.
     while left.iter().filter(|it| it.kill()).count() > 0 {
         killed.append(&mut left);
-        left = members();
+        left = members(session, session_of);
         left.retain(|it| !killed.contains(it));
     }
     tracing::info!(session, "killed what was left of a service");
 }
 
 /// The scope of the login session in the text of `/proc/ID/cgroup`.
-fn session_in(groups: &str) -> Option<String> {
+pub(super) fn session_in(groups: &str) -> Option<String> {
     let mut paths = groups.lines().filter_map(|line| line.split_once("/user.slice/user-"));
     let is_session = |name: &&str| name.starts_with("session-") && name.ends_with(".scope");
     paths.find_map(|(_, path)| path.split('/').nth(1).filter(is_session)).map(str::to_owned)

@@ -5,14 +5,18 @@ use std::collections::BTreeMap;
 use lockstep_base::clock::Clock;
 use lockstep_base::process::Process;
 use lockstep_model::executor::{Input, Orphan, Record, RunId, StartRun};
-use lockstep_model::orders::{FENCE, Operation, Order, Outcome, ResultCode, Status, Work};
+use lockstep_model::orders::{
+    FENCE, Operation, Order, OrderKey, Outcome, ResultCode, Status, Work,
+};
 use tokio::sync::{broadcast, mpsc};
 
 use super::cancellation::{Agent, Cancel, Cancellable};
 use super::container::Containers;
+use super::failed_starts::FailedStarts;
 use super::guests::GuestRun;
 use super::leftovers::{self, Force, Leftovers};
 use super::logins::Logins;
+use super::offspring;
 use super::shell::Event;
 use super::survivors::Survivors;
 use super::turns::Turns;
@@ -26,6 +30,7 @@ pub(super) struct Runner {
     pub agents: Agents,
     pub containers: Containers,
     pub survivors: Survivors,
+    pub failed_starts: FailedStarts,
     pub leftovers: Leftovers,
     pub logins: Logins,
     pub turns: Turns,
@@ -58,19 +63,21 @@ impl Runner {
                 let (about, agent) = (self.about(run, &order, &agent), agent.clone());
                 self.agents.fence_in_levels(fencing, about, move || agent.rests())
             }
-            None => {
-                self.clone().operate(run, order.clone(), operation.clone(), force, agent.clone())
-            }
+            None => self.clone().operate(run, order.clone(), operation.clone(), agent.clone()),
         };
         let ended = match guest {
             Some(guest) => Box::pin(guest.attend(order.clone(), ended)),
             None => ended,
         };
+        let ended = Box::pin(self.failed_starts.clone().attend(operation.clone(), ended));
         let ended = self.clone().in_turn(operation.clone(), force, ended);
         tokio::spawn(async move {
             let mut outcome = cancellable.ended(ended).await;
             if let Some(group) = agent.group().filter(|_| outcome.status == Status::Cancelled) {
                 runner.survivors.note(&operation, group);
+            }
+            if let Some(process) = agent.process().filter(|_| !outcome.is_running()) {
+                runner.failed_starts.note(&operation, &order, process);
             }
             outcome.began_at = began_at;
             let Operation { resource, task, interval_ms, .. } = operation;
@@ -125,14 +132,12 @@ impl Runner {
         run: RunId,
         order: String,
         operation: Operation,
-        force: Force,
         agent: Agent,
     ) -> Pending<Outcome> {
         Box::pin(async move {
             let call = |operation| self.call(operation, self.about(run, &order, &agent));
             let resource = operation.resource.clone();
-            let needs_logins =
-                force != Force::Never && operation.changes_state() && operation.task != "stop";
+            let needs_logins = operation.may_launch();
             tokio::select! {
                 outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
                 never = self.logins.follow(&resource, || agent.process()), if needs_logins => never,
@@ -144,6 +149,7 @@ impl Runner {
         let (events, agent) = (self.events.clone(), agent.clone());
         let started = move |group| {
             let process = Process::of(group);
+            offspring::mark(process);
             agent.started(process);
             // A full queue only loses what helps to clean up after a crash.
             let _ = events.try_send(Event::Input(Input::Started { run, process }));
@@ -166,8 +172,8 @@ impl Runner {
     }
 }
 
-/// The operations that a journal has begun and not ended, by the process groups of their agents.
-pub(super) fn operations_by_group(records: &[Record]) -> BTreeMap<u32, Operation> {
+/// The operations that a journal has begun and not ended, each with its order, by the process groups of their agents.
+pub(super) fn operations_by_group(records: &[Record]) -> BTreeMap<u32, (OrderKey, Operation)> {
     let mut open = BTreeMap::new();
     for record in records {
         match record {
@@ -183,22 +189,24 @@ pub(super) fn operations_by_group(records: &[Record]) -> BTreeMap<u32, Operation
             _ => {}
         }
     }
-    open.into_values().filter_map(|(group, operation)| Some((group?, operation.clone()))).collect()
+    open.into_iter().filter_map(|(key, (group, it))| Some((group?, (key, it.clone())))).collect()
 }
 
 /// Ends what an earlier executor started and did not see end: its result is unknown, and it must
 /// not change the resource while that is found out.
 pub(super) fn kill_orphans(
     orphans: &[Orphan],
-    operations: &BTreeMap<u32, Operation>,
+    operations: &BTreeMap<u32, (OrderKey, Operation)>,
     survivors: &Survivors,
+    failed_starts: &FailedStarts,
 ) {
     for Orphan { process, scope } in orphans {
         if process.kill_agent(*scope) {
             tracing::warn!(group = process.id, "ended what an earlier executor left running");
         }
-        if let Some(operation) = operations.get(&process.id) {
+        if let Some((order, operation)) = operations.get(&process.id) {
             survivors.note(operation, process.id);
+            failed_starts.note(operation, &order.to_string(), *process);
         }
     }
 }

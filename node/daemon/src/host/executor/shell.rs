@@ -24,6 +24,7 @@ use super::checker::Checker;
 use super::container::Containers;
 use super::departure::Departure;
 use super::dial::{Dialers, Dialling, Outlet};
+use super::failed_starts::FailedStarts;
 use super::journal::{Header, Journal, JournalError, PrivateFolder};
 use super::keeper::Keeper;
 use super::leftovers::Leftovers;
@@ -333,7 +334,8 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
         core.after_boot();
     }
     core.take_up(tenancy.stored.clone(), host);
-    runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder));
+    let failed_starts = FailedStarts::open(&settings.folder, &settings.site, Logins::default());
+    runner::kill_orphans(&orphans, &operations, &Survivors::open(&settings.folder), &failed_starts);
     journal.append(&recovered.records, true)?;
     tenancy.store(core.tenancy())?;
     tenancy.keep_room();
@@ -406,7 +408,7 @@ impl Shell {
             events: events.clone(),
         };
         let (agents, watching) = (Agents::new(site.clone()), watch::Sender::default());
-        let demands = watch::Sender::default();
+        let (demands, logins) = (watch::Sender::default(), Logins::default());
         Self {
             core,
             store,
@@ -414,8 +416,9 @@ impl Shell {
                 agents: agents.clone(),
                 containers: Containers::new(folder.join("containers"), &site, relay),
                 survivors: Survivors::open(&folder),
+                failed_starts: FailedStarts::open(&folder, &site, logins.clone()),
                 leftovers: Leftovers::default(),
-                logins: Logins::default(),
+                logins,
                 turns: Turns::default(),
                 started: broadcast::Sender::new(STARTS_KEPT),
                 events,

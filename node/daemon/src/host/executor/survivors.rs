@@ -3,16 +3,17 @@
 //! Such a process still completes its system call, which may mount or write. So its operation fails at the timeout, but
 //! no later operation of the resource can tell the cluster that the service is gone while the process lives.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use lockstep_base::process::Process;
 use lockstep_model::orders::{Operation, Outcome, ResultCode};
-use rustix::process::{Pid, test_kill_process_group};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::offspring;
+use super::stored_set::StoredSet;
 use crate::host::agent::Pending;
 use crate::host::agent::process::TIME_TO_DIE;
 use crate::host::blocking::may_block;
@@ -33,11 +34,10 @@ struct Killed {
     group: u32,
 }
 
-/// The killed agents that may still live. A file passes them on to the next executor.
+/// The killed agents that may still live.
 #[derive(Clone)]
 pub(super) struct Survivors {
-    path: PathBuf,
-    killed: Arc<Mutex<BTreeSet<Killed>>>,
+    killed: StoredSet<Killed>,
     /// Finds a process of a group that was killed, and still lives.
     find: Arc<dyn Fn(u32) -> Option<u32> + Send + Sync>,
 }
@@ -45,22 +45,17 @@ pub(super) struct Survivors {
 impl Survivors {
     /// Reads the file in an executor's folder.
     pub(super) fn open(folder: &Path) -> Self {
-        let path = folder.join(NAME);
-        let stored = std::fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
-        let killed = Arc::new(Mutex::new(stored.unwrap_or_default()));
-        Self { path, killed, find: Arc::new(killed_in_group) }
+        Self { killed: StoredSet::open(folder.join(NAME)), find: Arc::new(killed_in_group) }
     }
 
     /// Takes note of an agent that may have been killed.
     pub(super) fn note(&self, operation: &Operation, group: u32) {
         // A fence device is not a service: its agent cannot run anything twice.
-        if operation.agent.class == "stonith" || (self.find)(group).is_none() {
+        if operation.agent.class == "stonith" || may_block(|| (self.find)(group)).is_none() {
             return;
         }
         let (resource, task) = (operation.resource.clone(), operation.task.clone());
-        let mut killed = self.lock();
-        killed.insert(Killed { resource, task, group });
-        self.store(&killed);
+        self.killed.change(|killed| killed.insert(Killed { resource, task, group }));
     }
 
     /// Carries out an operation with `run`, as far as the survivors of its resource allow. `group` gives the process
@@ -121,59 +116,35 @@ impl Survivors {
 
     /// The task and process of a survivor. Forgets those that have ended.
     fn survivor_of(&self, resource: &str) -> Option<(String, u32)> {
-        let mut killed = self.lock();
-        let (before, mut found) = (killed.len(), None);
-        killed.retain(|agent| {
+        let mut found = None;
+        let may_live = |agent: &Killed| {
             if agent.resource != resource || found.is_some() {
                 return true;
             }
             found = (self.find)(agent.group).map(|process| (agent.task.clone(), process));
             found.is_some()
-        });
-        if killed.len() != before {
-            self.store(&killed);
-        }
-        found
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeSet<Killed>> {
-        self.killed.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn store(&self, killed: &BTreeSet<Killed>) {
-        // A boot ends all survivors, so the file need not be durable.
-        let new = self.path.with_extension("new");
-        let write = || {
-            std::fs::write(&new, serde_json::to_vec(killed)?)?;
-            std::fs::rename(&new, &self.path)
         };
-        if let Err(error) = may_block(write) {
-            tracing::warn!(%error, "the next executor will not know of agents that cannot be killed");
-        }
+        self.killed.change(|killed| killed.retain(may_live));
+        found
     }
 }
 
-/// A process of a group that has got SIGKILL, and has not ended.
+/// A process of an agent that has got SIGKILL, and has not ended. Commands such as `timeout` leave the agent's group.
 fn killed_in_group(group: u32) -> Option<u32> {
-    // Usually the group is gone.
-    let leader = Pid::from_raw(i32::try_from(group).ok()?)?;
-    test_kill_process_group(leader).ok()?;
-    let names = std::fs::read_dir("/proc").ok()?.filter_map(|entry| Some(entry.ok()?.file_name()));
     let read = |id: u32, name| std::fs::read_to_string(format!("/proc/{id}/{name}")).ok();
     // rustix's `getpgid` cannot be used: it panics for the group 0, which kernel threads have.
     let group_of =
         |id| read(id, "stat")?.rsplit_once(')')?.1.split_whitespace().nth(2)?.parse().ok();
-    let ids = names.filter_map(|name| name.to_str()?.parse().ok());
-    ids.filter(|id| group_of(*id) == Some(group))
-        .find(|id| read(*id, "status").is_some_and(|status| survives(&status)))
+    let mut killed = Process::all().filter(|it| {
+        read(it.id, "status").is_some_and(|status| has_got_sigkill(&status)) && !it.has_ended()
+    });
+    let is_of_agent = |id| [group_of(id), offspring::agent_of(id)].contains(&Some(group));
+    killed.find(|it| is_of_agent(it.id)).map(|it| it.id)
 }
 
-/// Whether the text of `/proc/ID/status` describes a process that lives despite SIGKILL.
-fn survives(status: &str) -> bool {
+/// Whether the text of `/proc/ID/status` shows a pending SIGKILL.
+fn has_got_sigkill(status: &str) -> bool {
     const SIGKILL: u64 = 1 << 8;
-    let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or("").trim();
-    // The first thread can be a zombie while another one hangs.
-    let has_ended =
-        field("State:").starts_with(['Z', 'X']) && matches!(field("Threads:"), "0" | "1");
-    !has_ended && u64::from_str_radix(field("ShdPnd:"), 16).is_ok_and(|set| set & SIGKILL != 0)
+    let pending = status.lines().find_map(|line| line.strip_prefix("ShdPnd:")).unwrap_or("");
+    u64::from_str_radix(pending.trim(), 16).is_ok_and(|set| set & SIGKILL != 0)
 }

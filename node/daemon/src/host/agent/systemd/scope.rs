@@ -96,7 +96,8 @@ impl Systemd {
     }
 }
 
-fn name(resource: &str, first_process: u32) -> String {
+/// The scope of a resource that begins with this process.
+pub(crate) fn name(resource: &str, first_process: u32) -> String {
     format!("{}{first_process}.scope", prefix(resource))
 }
 

@@ -2,9 +2,9 @@
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lockstep_base::process::Process;
 use lockstep_model::orders::Status;
 
 use super::*;

@@ -100,10 +100,7 @@ fn orphans(began: &RangeInclusive<u64>) -> Vec<Process> {
     // The kernel gives an orphan to process 1, or to another ancestor that has asked for orphans.
     let ancestors = std::iter::successors(Process::own().parent(), |id| Process::of(*id).parent());
     let adopters: BTreeSet<u32> = ancestors.collect();
-    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries
-        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-        .map(Process::of)
+    Process::all()
         .filter(|process| began.contains(&process.started) && process.is_running())
         .filter(|process| process.parent().is_some_and(|parent| adopters.contains(&parent)))
         .take(MAX_WATCHED)
