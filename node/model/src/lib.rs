@@ -10,6 +10,7 @@ pub mod cluster;
 pub mod controller;
 pub mod edit;
 pub mod executor;
+pub mod known_agents;
 pub mod metadata;
 pub mod operation;
 pub mod orders;

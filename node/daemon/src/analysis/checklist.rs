@@ -25,6 +25,7 @@ use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::{base_name, status};
 use lockstep_model::controller::forecast::possible_calls;
 use lockstep_model::edit::option;
+use lockstep_model::known_agents::Fact;
 use lockstep_model::orders::{AgentName, Device, TARGET};
 use lockstep_model::policy::Engine;
 
@@ -39,10 +40,6 @@ const DEVICE_TIMEOUT_MS: u64 = 60_000;
 
 /// With more pairs of a node and a resource, services are only checked if the cluster probes them.
 const MAX_PAIRS: usize = 1_000_000;
-
-/// Agents that make files or devices available on one node at a time.
-const STORAGE_AGENTS: [&str; 9] =
-    ["Filesystem", "LVM", "LVM-activate", "Raid1", "ZFS", "crypt", "drbd", "iscsi", "mdraid"];
 
 /// The checks of all online nodes, by node. A CIB that the engine refuses has none.
 pub(crate) fn of_all_nodes(cib: &Document, now: Timestamp) -> BTreeMap<String, Vec<Check>> {
@@ -195,7 +192,7 @@ impl Locations {
 fn storages(state: &State, constraints: &Constraints) -> BTreeMap<ResourceId, Vec<ResourceId>> {
     let mut found: BTreeMap<ResourceId, Vec<ResourceId>> = BTreeMap::new();
     for (id, resource) in state.resources.enumerate() {
-        if resource.agent().is_some_and(|agent| STORAGE_AGENTS.contains(&agent.agent.as_str())) {
+        if resource.agent().is_some_and(|agent| Fact::Storage.holds_for(&agent.agent)) {
             found.entry(top(state, id)).or_default().push(id);
         }
     }

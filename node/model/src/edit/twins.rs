@@ -11,22 +11,11 @@ use lockstep_engine::parse::{Document, ElementId};
 use super::nvpairs::Pairs;
 use super::{meta, update};
 use crate::edit;
+use crate::known_agents::Fact;
 use crate::metadata::Metadata;
 use crate::orders::AgentName;
 
-/// OCF agents that own nothing, or name their thing after the resource unless a parameter of [`NAMING`] is set.
-const NAMED_BY_RESOURCE: [&str; 10] = [
-    "Delay",
-    "Dummy",
-    "MailTo",
-    "Stateful",
-    "anything",
-    "attribute",
-    "docker",
-    "podman",
-    "remote",
-    "rkt",
-];
+/// The parameters that name the thing of an agent which would otherwise use the name of its resource.
 const NAMING: [&str; 3] = ["name", "pidfile", "state"];
 
 type Parameters<'c> = BTreeSet<(&'c str, &'c str)>;
@@ -151,7 +140,7 @@ impl<'c> Owner<'c> {
     /// The unique parameters only count together: many agents call each part of a compound key unique.
     fn thing(&self, unique: &[String]) -> Option<Parameters<'c>> {
         let is_ocf = self.agent.class == "ocf";
-        let is_named = is_ocf && NAMED_BY_RESOURCE.contains(&self.agent.kind.as_str());
+        let is_named = is_ocf && Fact::NamedByResource.holds_for(&self.agent.kind);
         let is_key =
             |name: &str| unique.iter().any(|it| it == name) || is_named && NAMING.contains(&name);
         let mut key = self.parameters.clone();

@@ -92,6 +92,7 @@ const BASE: Layers = &[
 const MODEL: Layers = &[
     ("sample", "the cases of a test's short form"),
     ("metadata", "the meta-data of agents"),
+    ("known_agents", "what is known about common agents"),
     ("orders", "what controllers and executors say to each other"),
     ("executor", "which order an executor runs, and when"),
     ("sbd", "shared disks for fencing"),

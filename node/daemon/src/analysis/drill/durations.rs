@@ -12,6 +12,7 @@ use lockstep_model::cluster::{Cluster, base_name};
 use lockstep_model::controller::forecast::{FenceMethod, can_see_power};
 use lockstep_model::controller::health::Survey;
 use lockstep_model::edit::update::agent_of;
+use lockstep_model::known_agents::Fact;
 
 use crate::analysis::timers::Timers;
 use crate::api::types::{DrillConditions, OutagePhase};
@@ -24,8 +25,6 @@ const FENCING_MS: u64 = 5_000;
 const POWER_KNOWN_MS: u64 = 1_500;
 /// No device is asked if the timers notice a loss within this time.
 const SHORT_TIMERS_MS: u64 = 2_000;
-/// OCF agents whose services are known to consist of a daemon, an address or a mount.
-const WATCHED_AGENTS: [&str; 5] = ["Filesystem", "IPaddr2", "nginx", "pgsql", "pgsqlms"];
 /// A fencing that ended later than this after the latest plan was not part of it, in seconds.
 const LONGEST_FENCING_S: u64 = 900;
 /// Time for the order, the executor's journal and the result's entry in the log.
@@ -187,9 +186,8 @@ impl DrillConditions {
 
 /// Whether the executor notices a crash of this resource without waiting for its monitor.
 pub(super) fn is_watched(cib: &Document, resource: &str) -> bool {
-    agent_of(cib, base_name(resource)).is_some_and(|agent| {
-        agent.class == "systemd" || WATCHED_AGENTS.contains(&agent.kind.as_str())
-    })
+    agent_of(cib, base_name(resource))
+        .is_some_and(|agent| agent.class == "systemd" || Fact::Watched.holds_for(&agent.kind))
 }
 
 /// An operation key without the number of a clone's instance.
