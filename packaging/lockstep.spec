@@ -90,6 +90,7 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %postun
+[ "$1" != 0 ] || rm -f /etc/systemd/system-generators/lockstep
 systemctl daemon-reload >/dev/null 2>&1 || :
 
 %pre tools

@@ -19,4 +19,5 @@ pub mod policy;
 mod sample;
 pub mod sbd;
 pub mod support;
+pub mod units;
 pub mod watching;

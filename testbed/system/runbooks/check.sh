@@ -140,4 +140,4 @@ systemctl enable --quiet at-boot
 systemctl daemon-reload
 X
 compare "bad-unit masked no-config no-daemon no-interface no-program no-secret no-unit no-user"
-grep -q 'at-boot also starts at boot on n2' "$work/check" || fail "an enabled unit is not reported"
+! grep -q 'also starts at boot' "$work/check" || fail "a boot would start an enabled unit"

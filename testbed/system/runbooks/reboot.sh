@@ -5,6 +5,7 @@
 serve_power &
 found_shop --platform hypervisor
 add_site systemd:nginx
+for machine in "${machines[@]}"; do on "$machine" systemctl enable --quiet nginx; done
 add_database
 await has_two_replicas
 hook=/usr/local/sbin/patch
@@ -49,6 +50,7 @@ stop_client
 [ "$(cat "$work"/n?/root/root/patched | wc -l)" = 3 ] || fail "the hook did not run once on each machine"
 [ $(($(promotions) - before)) = 1 ] || fail "$(($(promotions) - before)) switchovers"
 [ ! -e "$work/fenced" ] || fail "$(<"$work/fenced") was fenced"
+! says n1 'running twice' lockstep status || fail "a boot has started the enabled unit"
 await on n1 lockstep status --check
 on n1 env SUDO_USER=alice lockstep resource defaults resource-stickiness=2
 await says n2 'alice .sudo. on n1' lockstep config history

@@ -43,6 +43,7 @@ pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
 pub use ocf::read_result;
 pub(crate) use ocf::variables_of_order;
+pub use systemd::BootHold;
 pub(crate) use systemd::scope_name;
 
 /// The settings of a node that its agents depend on.
@@ -225,6 +226,8 @@ pub struct Agents {
     ocf: Arc<ocf::Ocf>,
     fence: Arc<fence::Fence>,
     systemd: Arc<systemd::Systemd>,
+    /// `None` if the services of this machine are not the cluster's.
+    pub(crate) boot_hold: Option<BootHold>,
     lsb: Arc<lsb::Lsb>,
     stand_in: Arc<stand_in::StandIn>,
     unsupported: Arc<Unsupported>,
@@ -237,6 +240,7 @@ impl Agents {
         Self {
             ocf: Arc::new(ocf::Ocf::new(Arc::clone(&site))),
             systemd: Arc::new(systemd::Systemd::new(&site.services)),
+            boot_hold: BootHold::of_own_unit().filter(|_| !site.stand_in),
             lsb: Arc::new(lsb::Lsb::new(Arc::clone(&site))),
             stand_in: Arc::new(stand_in::StandIn::new(Arc::clone(&site))),
             fence: Arc::new(fence::Fence::new(site)),
@@ -389,6 +393,12 @@ impl Agents {
     }
 
     fn run_by_class(&self, operation: Operation, mut run: Run) -> Pending<Outcome> {
+        if operation.task == "start"
+            && matches!(operation.agent.class.as_str(), "systemd" | "lsb")
+            && let Some(boot_hold) = &self.boot_hold
+        {
+            boot_hold.release(&operation.agent.kind);
+        }
         if operation.may_launch() {
             run = self.systemd.in_own_scope(&operation.resource, run);
         }

@@ -283,6 +283,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "holding units at boot",
+        page: "reference/agents.md#at-boot",
+        source: "node/model/src/units.rs",
+        benefit: "an enabled unit does not run twice after a reboot",
+        harm: "a machine that cannot join its cluster does not run the service until an operator starts it",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

@@ -119,6 +119,7 @@ const MODEL: Layers = &[
     ("cluster/import", "the data of 0.1"),
     ("checks", "what machines are asked about their readiness, and what they found"),
     ("watching", "how services are watched between their monitors"),
+    ("units", "the units that a boot must not start"),
     ("acl", "who may see and change what of it"),
     ("support", "what of a configuration is not carried out"),
     ("policy", "how that state runs the engine"),

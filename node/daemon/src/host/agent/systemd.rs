@@ -5,6 +5,7 @@
 //! it has arrived, or the operation's time is over. While the cluster manages a unit it adds an
 //! override to it, see [`unit::Override`].
 
+mod boot;
 mod check;
 #[cfg(test)]
 mod double;
@@ -25,6 +26,7 @@ use lockstep_base::clock::Clock;
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
 use zbus::OwnedObjectPath;
 
+pub use self::boot::BootHold;
 use self::manager::{Job, Manager, ManagerError};
 pub(crate) use self::scope::name as scope_name;
 use self::unit::Override;

@@ -19,6 +19,7 @@ use lockstep_model::checks::{
 };
 use serde::de::DeserializeOwned;
 use tokio::sync::{Notify, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::boot;
@@ -27,6 +28,7 @@ use super::runner::Runner;
 use super::symptoms::Settings;
 use super::warnings::Warnings;
 use crate::api::types::MAX_VALUE;
+use crate::host::agent::BootHold;
 use crate::host::fabric::peer_request::PeerRequest;
 use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
@@ -135,13 +137,23 @@ impl Checker {
         let reports =
             reporting::report(self.relay.clone(), checked, warnings, news.clone(), &check_again);
         let chores = super::rollout::do_chores(self.relay.clone(), news.clone());
-        let settings = follow_settings(self.relay.clone(), news.clone(), watching);
+        let watch = |settings| {
+            watching.send_replace(settings);
+            std::future::ready(())
+        };
+        let settings = follow_configuration(
+            self.relay.clone(),
+            news.clone(),
+            PeerRequest::ListWatching,
+            watch,
+        );
         let disk = disk::watch(self.folder.clone(), self.keys.is_some(), self.disk.clone());
         tokio::join!(
             disk,
             follow(self.relay.clone(), demands),
             chores,
             settings,
+            hold_units(self.relay.clone(), news.clone(), self.runner.agents.boot_hold.clone()),
             reports,
             self.check_when_due(news, &check_again)
         );
@@ -271,24 +283,39 @@ async fn follow(relay: Relay, demands: watch::Sender<Demand>) {
     }
 }
 
-/// Fetches the settings after each change of the configuration, without end.
-async fn follow_settings(
+/// Asks for something after each change of the configuration, and passes the answer on, without end.
+async fn follow_configuration<T: DeserializeOwned, F: Future<Output = ()>>(
     relay: Relay,
     mut news: watch::Receiver<Demand>,
-    watching: watch::Sender<Settings>,
+    request: PeerRequest,
+    take: impl Fn(T) -> F,
 ) {
     let mut known = String::new();
     while let Ok(epoch) =
         news.wait_for(|demand| demand.epoch != known).await.map(|it| it.epoch.clone())
     {
-        match ask(&relay, PeerRequest::ListWatching).await {
-            Some(settings) => {
-                watching.send_replace(settings);
+        match ask(&relay, request.clone()).await {
+            Some(answer) => {
+                take(answer).await;
                 known = epoch;
             }
             None => sleep(RETRY).await,
         }
     }
+}
+
+/// Keeps boots from starting the units that the cluster manages, without end.
+async fn hold_units(relay: Relay, news: watch::Receiver<Demand>, boot_hold: Option<BootHold>) {
+    let Some(boot_hold) = boot_hold else { return };
+    let hold = |units| {
+        let boot_hold = boot_hold.clone();
+        async move {
+            if let Ok(Err(error)) = spawn_blocking(move || boot_hold.hold(&units)).await {
+                tracing::warn!(%error, "cannot keep the next boot from starting the cluster's units");
+            }
+        }
+    };
+    follow_configuration(relay, news, PeerRequest::ListUnits, hold).await;
 }
 
 pub(super) async fn ask<T: DeserializeOwned>(relay: &Relay, request: PeerRequest) -> Option<T> {

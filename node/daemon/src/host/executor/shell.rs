@@ -40,7 +40,7 @@ use super::symptoms::{self, Watcher};
 use super::tenancy_file::TenancyFile;
 use super::turns::Turns;
 use super::{boot, callbacks, capacity};
-use crate::host::agent::{Agents, Site};
+use crate::host::agent::{Agents, BootHold, Site};
 use crate::host::blocking::may_block;
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
@@ -457,7 +457,10 @@ impl Shell {
             }
             Event::Controllers(by, addresses) => self.dialers.hear(by, addresses),
             Event::Renew => self.ask_for_certificate(),
-            Event::Removed => return Err(StartError::Removed),
+            Event::Removed => {
+                BootHold::end_on_this_machine();
+                return Err(StartError::Removed);
+            }
         }
         Ok(())
     }

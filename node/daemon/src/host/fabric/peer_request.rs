@@ -34,6 +34,7 @@ const IS_DOWN: Route = (true, "/v1/is-down");
 const HEALTH: Route = (true, "/v1/health");
 const PADDING: Route = (false, "/v1/padding");
 const LIST_WATCHING: Route = (true, "/v1/checks/watching");
+const LIST_UNITS: Route = (true, "/v1/checks/units");
 const DEVICE_TURN: Route = (true, "/v1/checks/turn");
 const WITHDRAWAL: Route = (true, "/v1/withdrawal");
 const ROTATION: Route = (false, "/v1/authority/rotation");
@@ -74,6 +75,8 @@ pub(crate) enum PeerRequest {
     Withdrawal(Withdrawal),
     /// From a controller without a quorum: an operator has confirmed that this node is down.
     IsDown(String),
+    /// From an executor: list the units that a boot of its machine must not start.
+    ListUnits,
 }
 
 /// How much work a machine can take.
@@ -133,6 +136,7 @@ impl PeerRequest {
             Self::ReportChecks(report) => (REPORT_CHECKS, json(report)),
             Self::Rollout { version, step } => (ROLLOUT, json(&(version, step))),
             Self::ListWatching => (LIST_WATCHING, Vec::new()),
+            Self::ListUnits => (LIST_UNITS, Vec::new()),
             Self::DeviceTurn(device) => (DEVICE_TURN, json(device)),
             Self::Rotation { met } => (ROTATION, json(met)),
             Self::AuthorityKey(authority) => (AUTHORITY_KEY, json(authority)),
@@ -163,6 +167,7 @@ impl PeerRequest {
             REPORT_CHECKS => Self::ReportChecks(from_slice(body)?),
             ROLLOUT => from_slice(body).map(|(version, step)| Self::Rollout { version, step })?,
             LIST_WATCHING => Self::ListWatching,
+            LIST_UNITS => Self::ListUnits,
             DEVICE_TURN => Self::DeviceTurn(from_slice(body)?),
             ROTATION => Self::Rotation { met: from_slice(body)? },
             AUTHORITY_KEY => Self::AuthorityKey(from_slice(body)?),

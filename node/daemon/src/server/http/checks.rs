@@ -1,6 +1,6 @@
 //! Answers the executors that check their machines. An answer is `None` if it cannot be given now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE, disk_mark};
 use lockstep_model::cluster::plans::transition::Progress;
-use lockstep_model::watching;
+use lockstep_model::{units, watching};
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
 
@@ -33,11 +33,15 @@ const MAX_CHECKS: usize = 1_000;
 /// The lists of all nodes, with the number of the plan for which they were made.
 type Lists = Option<(u64, BTreeMap<String, Vec<Check>>)>;
 
+/// The units of all nodes, with the version of the configuration for which they were listed.
+type Units = Option<(Epoch, BTreeMap<String, BTreeSet<String>>)>;
+
 /// What all connections share, so that the work does not grow with their number.
 #[derive(Clone, Default)]
 pub(crate) struct Checks {
     demands: watch::Sender<BTreeMap<String, Demand>>,
     lists: Arc<Mutex<Lists>>,
+    units: Arc<Mutex<Units>>,
     /// The answer about watching, with the version of the configuration for which it was made.
     watching: Arc<Mutex<Option<(Epoch, Answer)>>>,
 }
@@ -86,6 +90,21 @@ impl Checks {
         let (checks, others) = all.split_at(all.len().min(MAX_CHECKS));
         let now = core.ask(|view| view.now().at).await?;
         json(&Checklist { now, checks: checks.to_vec(), left_out: others.len() })
+    }
+
+    pub(crate) async fn list_units(&self, core: &CoreHandle, node: &str) -> Option<Answer> {
+        // An old list would outlast the next boot.
+        if core.behind(Asker::Operator).await.is_some() {
+            return None;
+        }
+        let mut known = self.units.lock().await;
+        let asked = core.ask(|view| (view.cluster().epoch(), view.shared_cib(), view.time()));
+        let (epoch, cib, now) = asked.await?;
+        if known.as_ref().is_none_or(|(made_for, _)| *made_for != epoch) {
+            let listed = tokio::task::spawn_blocking(move || units::of_all_nodes(&cib, now));
+            *known = Some((epoch, listed.await.ok()??));
+        }
+        json(known.as_ref()?.1.get(node).unwrap_or(&BTreeSet::new()))
     }
 
     pub(crate) async fn list_watching(&self, core: &CoreHandle) -> Option<Answer> {

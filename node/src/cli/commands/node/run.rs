@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use lockstep_base::exit::Exit;
+use lockstep_daemon::host::agent::BootHold;
 use lockstep_daemon::host::founding::COROSYNC_CONF;
 use lockstep_daemon::host::founding::admission::Elsewhere;
 use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram};
@@ -71,6 +72,9 @@ fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
             _ => false,
         };
         if !is_member {
+            if matches!(error, DaemonError::Removed { .. }) {
+                BootHold::end_on_this_machine();
+            }
             return Err(Failure::new(error.exit(), error));
         }
     }

@@ -8,7 +8,7 @@ use lockstep_model::orders::{Operation, Outcome};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::manager::ManagerError;
-use super::{ASK_AGAIN, Systemd, read_error, unit};
+use super::{ASK_AGAIN, BootHold, Systemd, read_error, unit};
 use crate::host::agent::check::{Activity, fails, needs};
 
 impl Systemd {
@@ -52,14 +52,19 @@ impl Systemd {
         // Only a service has programs.
         let programs = self.manager.programs(&path).await.unwrap_or_default();
         let missing = programs.iter().find(|one| one.starts_with('/') && !Path::new(one).exists());
-        let starts_at_boot = self.manager.property(&path, "UnitFileState").await? == "enabled";
+        let wrapper = self.wrapper(&unit).await;
+        // The parts of a wrapper start without it.
+        let is_held =
+            wrapper.is_none() && BootHold::of_own_unit().is_some_and(|it| it.holds(&unit));
+        let starts_at_boot =
+            !is_held && self.manager.property(&path, "UnitFileState").await? == "enabled";
         Ok(match (missing, storage) {
             (Some(program), None) => {
                 fails(Outcome::error(format!("{unit} runs {program}, which does not exist")))
             }
             _ if starts_at_boot => Verdict::StartsAtBoot { unit },
             (Some(_), Some(storage)) => needs(storage),
-            (None, _) => self.wrapper(&unit).await.map_or(Verdict::Works, Verdict::Wraps),
+            (None, _) => wrapper.map_or(Verdict::Works, Verdict::Wraps),
         })
     }
 

@@ -46,6 +46,7 @@ fn the_requests_of_executors_keep_their_bytes() {
     );
     let rotation = Asked { body: b"3".into(), ..get("/v1/authority/rotation") };
     assert_bytes(PeerRequest::Rotation { met: Some(3) }, rotation);
+    assert_bytes(PeerRequest::ListUnits, post("/v1/checks/units", ""));
     assert_bytes(PeerRequest::ListChecks, post("/v1/checks/list", "null"));
     let verdict = Verdict::ClockDiffers { seconds: 9 };
     let findings = vec![Finding { subject: Subject::Machine, verdict }];

@@ -22,6 +22,7 @@ pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About)
             checks::step_rollout(core, node, version, step).await
         }
         PeerRequest::ListWatching => about.checks.list_watching(core).await,
+        PeerRequest::ListUnits => about.checks.list_units(core, node).await,
         PeerRequest::DeviceTurn(device) => checks::device_turn(core, node, device).await,
         PeerRequest::Rotation { met } => Some(core.instruct_executor(node, met).await),
         // The connection takes a capacity itself, and only controllers send the other requests.
@@ -66,6 +67,7 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
         | PeerRequest::Guest(_)
         | PeerRequest::WatchChecks(_)
         | PeerRequest::ListChecks
+        | PeerRequest::ListUnits
         | PeerRequest::ListWatching
         | PeerRequest::DeviceTurn(_)
         | PeerRequest::ReportChecks(_)
