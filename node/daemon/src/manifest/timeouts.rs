@@ -5,7 +5,7 @@
 
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::value::{DEFAULT_TIMEOUT_MS, timeout_ms};
-use lockstep_model::edit::create::role_name;
+use lockstep_model::edit::create::{Cloning, role_name, single_actions};
 use lockstep_model::edit::nvpairs::Pairs;
 use lockstep_model::edit::{self, update};
 use lockstep_model::metadata::Action;
@@ -43,11 +43,12 @@ impl Manifest {
             if present.is_some() && unnamed == Unnamed::Keep {
                 continue;
             }
-            let roles = ["promote", "demote"].into_iter().filter(|_| is_promotable);
             let actions = actions_of(&agent);
-            for name in ["start", "stop", "monitor"].into_iter().chain(roles) {
-                let advised = actions.iter().find(|it| it.name == name);
-                let advised = advised.and_then(|it| it.timeout.as_deref());
+            let monitor = actions.iter().find(|it| it.name == "monitor").map(|it| ("monitor", it));
+            for (name, action) in
+                single_actions(&actions, Cloning::of(file, primitive)).chain(monitor)
+            {
+                let advised = action.timeout.as_deref();
                 if let Some(timeout) =
                     advised.filter(|it| timeout_ms(Some(it)) > DEFAULT_TIMEOUT_MS)
                 {

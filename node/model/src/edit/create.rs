@@ -9,7 +9,7 @@ use lockstep_engine::spelling::nearest;
 use lockstep_engine::value::interval;
 
 use super::id::new_id;
-use super::{add_pair, is_same, meta, resource, section_or_new};
+use super::{add_pair, is_promotable, is_same, meta, resource, section_or_new, with_parents};
 use crate::metadata::{Action, Metadata};
 use crate::orders::AgentName;
 
@@ -20,8 +20,10 @@ mod tests;
 pub(super) const MONITOR_INTERVAL: &str = "10s";
 /// The same for fence devices. Each monitor logs in to a management board, which has few sessions.
 const DEVICE_INTERVAL: &str = "60s";
-/// Actions that get a timeout, besides `monitor`.
-const ACTIONS: [&str; 6] = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
+/// The actions that the cluster asks for, besides `monitor`.
+const ACTIONS: [&str; 8] =
+    ["start", "stop", "promote", "demote", "notify", RELOAD, "migrate_to", "migrate_from"];
+const RELOAD: &str = "reload-agent";
 
 /// A resource to create.
 #[derive(Clone, Copy, Debug)]
@@ -263,8 +265,50 @@ pub(super) fn group_or_new(
     }
 }
 
+/// How a primitive is cloned, which decides about the actions that it can get.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cloning {
+    Single,
+    Plain,
+    Promotable,
+}
+
+impl Cloning {
+    pub fn of(cib: &Document, primitive: ElementId) -> Self {
+        if is_promotable(cib, primitive) {
+            Self::Promotable
+        } else if with_parents(cib, primitive).any(|e| matches!(cib.name(e), "clone" | "bundle")) {
+            Self::Plain
+        } else {
+            Self::Single
+        }
+    }
+}
+
+/// An agent's actions that the cluster may ask for, except `monitor`. Each comes with the name of its operation.
+pub fn single_actions(
+    advised: &[Action],
+    cloning: Cloning,
+) -> impl Iterator<Item = (&'static str, &Action)> {
+    let has_reload = advised.iter().any(|action| action.name == RELOAD);
+    advised.iter().filter_map(move |action| {
+        // The `reload` of OCF 1.0 runs as the operation `reload-agent`, and with its timeout.
+        let name = if action.name == "reload" && !has_reload { RELOAD } else { &action.name };
+        let is_possible = match name {
+            "promote" | "demote" => cloning == Cloning::Promotable,
+            "notify" => cloning != Cloning::Single,
+            _ => true,
+        };
+        ACTIONS.into_iter().find(|it| *it == name && is_possible).map(|name| (name, action))
+    })
+}
+
 /// Gives a primitive the operations that its agent recommends.
 pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
+    let cloning = match new.place {
+        Place::Promotable => Cloning::Promotable,
+        _ => Cloning::of(cib, primitive),
+    };
     let operations = cib.append(primitive, "operations");
     let mut add = |name: &str, interval: &str, action: Option<&Action>, role: Option<&str>| {
         let op = cib.append(operations, "op");
@@ -280,12 +324,8 @@ pub fn add_operations(cib: &mut Document, primitive: ElementId, new: &New<'_>) {
         }
     };
     let advised = new.metadata.map_or(&[][..], |metadata| &metadata.actions);
-    let wanted = |action: &&Action| match action.name.as_str() {
-        "promote" | "demote" => new.place == Place::Promotable,
-        name => ACTIONS.contains(&name),
-    };
-    for action in advised.iter().filter(wanted) {
-        add(&action.name, "0s", Some(action), None);
+    for (name, action) in single_actions(advised, cloning) {
+        add(name, "0s", Some(action), None);
     }
     let monitors = || advised.iter().filter(|action| action.name == "monitor");
     let is_promotable = new.place == Place::Promotable;

@@ -222,11 +222,39 @@ fn a_resource_gets_one_monitor_for_each_role_and_the_notifications_that_its_agen
             New { id: "db", agent: &agent, metadata: Some(&metadata), parameters, options, place };
         let outermost = create(&mut cib, &new).expect("it is valid");
         let outermost = resource(&cib, &outermost).expect("it was made");
-        let operations = cib.descendants(outermost).filter(|e| cib.name(*e) == "op");
+        let operations =
+            cib.descendants(outermost).filter(|e| cib.attr(*e, "name") == Some("monitor"));
         assert_eq!(
             operations.filter_map(|op| cib.attr(op, "interval")).collect::<Vec<_>>(),
             intervals
         );
         assert_eq!(meta::get(&cib, outermost, "notify"), notify, "{place:?}");
+    }
+}
+
+#[test]
+fn each_action_that_the_cluster_can_ask_for_keeps_its_timeout() {
+    let agent = "ocf:test:db".parse().expect("it is an agent");
+    for (place, actions, expected) in [
+        (Place::Promotable, "notify promote validate-all", "notify=90 promote=91"),
+        (Place::Clone, "notify promote", "notify=90"),
+        (Place::Alone, "notify migrate_to migrate_from", "migrate_to=91 migrate_from=92"),
+        (Place::Alone, "reload", "reload-agent=90"),
+        (Place::Alone, "reload reload-agent", "reload-agent=91"),
+    ] {
+        let actions = actions.split(' ').zip(90..);
+        let actions = actions.map(|(name, s)| format!(r#"<action name="{name}" timeout="{s}"/>"#));
+        let actions = String::from_iter(actions);
+        let text =
+            format!(r#"<resource-agent name="db"><actions>{actions}</actions></resource-agent>"#);
+        let metadata = Metadata::parse(text.as_bytes()).expect("it is meta-data");
+        let (mut cib, none) = (empty(), &BTreeMap::new());
+        let metadata = Some(&metadata);
+        let new = New { id: "db", agent: &agent, metadata, parameters: none, options: none, place };
+        create(&mut cib, &new).expect("it is valid");
+        let timeouts = cib.subtree(cib.root()).filter_map(|op| {
+            Some(format!("{}={}", cib.attr(op, "name")?, cib.attr(op, "timeout")?))
+        });
+        assert_eq!(Vec::from_iter(timeouts).join(" "), expected);
     }
 }
