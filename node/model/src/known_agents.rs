@@ -1,10 +1,12 @@
 //! The table of what Lockstep knows about common OCF agents, beyond their meta-data.
 
-use Fact::{NamedByResource, Packaged, Storage, Watched};
+use Fact::{ComesBackEmpty, NamedByResource, Packaged, Storage, Watched};
 
 /// A property of an agent, or of its services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fact {
+    /// Its primary loses recent writes in a crash, and its replicas would then copy that loss.
+    ComesBackEmpty,
     /// It owns nothing, or names its thing after the resource unless a parameter gives a name.
     NamedByResource,
     /// The package of its service has a unit that runs the same instance.
@@ -62,7 +64,7 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ("pgsql", &[Watched]),
     ("pgsqlms", &[Watched]),
     ("podman", &[NamedByResource]),
-    ("redis", &[Packaged(REDIS)]),
+    ("redis", &[ComesBackEmpty, Packaged(REDIS)]),
     ("remote", &[NamedByResource]),
     ("rkt", &[NamedByResource]),
 ];

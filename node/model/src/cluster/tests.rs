@@ -13,4 +13,5 @@ mod reshaping;
 mod results;
 mod self_fencing;
 mod stories;
+mod succession;
 mod unanswered;

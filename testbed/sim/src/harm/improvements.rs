@@ -292,6 +292,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "giving way to a replica",
+        page: "reference/agents.md#a-primary-that-fails",
+        source: "node/model/src/cluster/nodes/succession.rs",
+        benefit: "a crash of a Redis primary does not empty its replicas",
+        harm: "the services that run with the primary move; a Redis that saves every write loses those that no replica had",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

@@ -233,7 +233,7 @@ fn make_harmless(
 }
 
 /// The attributes that count or date failures, each with its node.
-fn failure_attributes(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
+pub(super) fn failure_attributes(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     status::states(cib).flat_map(|(node, state)| {
         let lists = cib.child(state, "transient_attributes").into_iter();
         let names =

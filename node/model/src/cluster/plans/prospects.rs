@@ -94,6 +94,10 @@ impl Prospects {
         self.courses.contains_key(&(service.to_owned(), node.to_owned()))
     }
 
+    pub(crate) fn have_primary_on(&self, service: &str, node: &str) -> bool {
+        self.places.contains(&(service.to_owned(), node.to_owned(), Role::Promoted))
+    }
+
     /// The services with an instance that takes this course, and did not before.
     pub(crate) fn newly(&self, course: Course, before: &Self) -> impl Iterator<Item = &String> {
         let all = self.courses.iter().filter(move |(_, it)| **it == course);

@@ -19,6 +19,7 @@ use crate::cluster::event::What;
 use crate::cluster::fencing::access::doubt_unfencing_after_open_fencings;
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
+use crate::cluster::nodes::succession::prefer_replicas;
 use crate::cluster::nodes::unanswered::{forget_answered, forgive_unanswered};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Planned;
@@ -113,6 +114,7 @@ impl Cluster {
     /// 1. Services of unknown state count as running where no probe reaches them.
     /// 2. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
     /// 3. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
+    /// 4. A failed primary that would come back empty gives way to a replica.
     fn corrected_copy(
         &self,
         suspects: &[(String, String, Remains)],
@@ -125,6 +127,7 @@ impl Cluster {
         }
         hide_removed_in_maintenance(&mut cib, now);
         shut_out::hide(&mut cib, &self.shut_out(unfencings));
+        prefer_replicas(&mut cib, &*self.cib.policy, now);
         match cib {
             Cow::Owned(copy) => Some(copy),
             Cow::Borrowed(_) => None,
