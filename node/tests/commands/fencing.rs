@@ -48,3 +48,33 @@ fn fencing_fails_without_a_device() {
     }
     cluster.ends("stonith_admin --reboot n9", 105, "no node");
 }
+
+#[test]
+fn a_change_that_causes_a_fencing_needs_force() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep resource move shop n2 --wait && lockstep config show >managed.xml");
+    cluster.ok("lockstep resource unmanage shop --wait && lockstep node shutdown n2 --wait");
+    for command in [
+        "resource manage shop",
+        "resource manage shop --yes",
+        "resource manage shop --dry-run",
+        "resource update shop --option is-managed=true",
+        "config replace managed.xml",
+        "config revert",
+    ] {
+        cluster.ends(&format!("lockstep {command}"), 107, "this change gets n2 fenced");
+    }
+    cluster.ok("lockstep resource wait");
+    assert!(!cluster.local.is_off("n2"));
+    cluster.ok("crm_resource --resource shop --meta --delete-parameter is-managed");
+    cluster.wait_until("n2 is fenced", || cluster.local.is_off("n2"));
+}
+
+#[test]
+fn a_device_can_be_corrected_while_a_fencing_is_due() {
+    let wrong = r#"<nvpair id="power-action" name="pcmk_reboot_action" value="nosuch"/>"#;
+    let mut cluster = TestCluster::new(&["n1"], &["n2"], &power(wrong));
+    cluster.local.power_off("n2").unwrap();
+    cluster.until("stonith_admin --history n2 --verbose | grep -i failed");
+    cluster.ends("lockstep resource update power pcmk_reboot_action= --wait", 0, "fenced n2");
+}

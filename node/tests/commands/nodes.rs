@@ -35,7 +35,8 @@ fn nodes_are_put_on_standby_and_fenced() {
 
 #[test]
 fn commands_name_the_services_that_a_node_has_left_running() {
-    for (fencing, follows) in [("true", "that node will be fenced"), ("false", "it will run twice")]
+    for (fencing, code, follows) in
+        [("true", 107, "that node will be fenced"), ("false", 0, "it will run twice")]
     {
         let cluster = TestCluster::with_cib(SHOP, &["n1", "n2", "n3"], &[], None);
         let on_n2 = |command| cluster.at(1, command);
@@ -44,8 +45,8 @@ fn commands_name_the_services_that_a_node_has_left_running() {
         cluster.ends(&on_n2("lockstep node shutdown n1 --wait"), 0, "n1 may still run");
         cluster.prints(&on_n2("lockstep status"), "and may still run");
         cluster.ends(&on_n2("lockstep resource refresh"), 0, "no probe reaches n1");
-        cluster.ends(&on_n2("lockstep option unset maintenance-mode --dry-run"), 0, follows);
-        cluster.ends(&on_n2("lockstep option unset maintenance-mode"), 0, follows);
+        cluster.ends(&on_n2("lockstep option unset maintenance-mode --dry-run"), code, follows);
+        cluster.ends(&on_n2("lockstep option unset maintenance-mode"), code, follows);
     }
 }
 

@@ -137,7 +137,7 @@ enum Command {
 // Options of the commands that apply a whole configuration.
 #[derive(Debug, clap::Args)]
 struct ReplaceArgs {
-    /// Apply it even if it causes an error, reduces the reserve, or if ignored options can do damage
+    /// Apply it even if it causes an error or a fencing, reduces the reserve, or if ignored options can do damage
     #[arg(long)]
     force: bool,
     #[command(flatten)]

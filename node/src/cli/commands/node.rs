@@ -20,7 +20,7 @@ use lockstep_model::cluster::plans::policy::Policy;
 use lockstep_model::operation::{Done, NodeState, Operation};
 
 use crate::cli::shared::arguments::Target;
-use crate::cli::shared::consent::{Consent, Force};
+use crate::cli::shared::consent::{Consent, Force, ForceFencing};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Changed, Live};
 use crate::cli::shared::then::{ChangeArgs, StateChangeArgs};
@@ -90,6 +90,8 @@ enum Command {
         #[arg(required = true)]
         node: Vec<String>,
         #[command(flatten)]
+        force: ForceFencing,
+        #[command(flatten)]
         then: ChangeArgs,
     },
     /// Leave the resources on a node alone, whatever happens to them
@@ -97,6 +99,8 @@ enum Command {
     Maintenance {
         #[arg(required = true)]
         node: Vec<String>,
+        #[command(flatten)]
+        force: ForceFencing,
         #[command(flatten)]
         then: ChangeArgs,
     },
@@ -119,7 +123,7 @@ enum Command {
     #[command(after_help = "Example: lockstep node shutdown n2 --wait")]
     Shutdown {
         node: String,
-        /// Do not ask, even if no majority of the controllers remains; accept a reduced reserve
+        /// Do not ask, even if no majority of the controllers remains; accept a fencing, or a reduced reserve
         #[arg(long)]
         force: bool,
         #[command(flatten)]
@@ -187,9 +191,11 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
             let state = NodeState::Standby(LifetimeText::from(lifetime).into());
             switch(&node, state, force.into(), &then)
         }
-        Command::Online { node, then } => switch(&node, NodeState::Online, Consent::ROUTINE, &then),
-        Command::Maintenance { node, then } => {
-            switch(&node, NodeState::Maintenance, Consent::ROUTINE, &then)
+        Command::Online { node, force, then } => {
+            switch(&node, NodeState::Online, force.into(), &then)
+        }
+        Command::Maintenance { node, force, then } => {
+            switch(&node, NodeState::Maintenance, force.into(), &then)
         }
         Command::Ready { node, force, then } => ready::run(&node, force, &then),
         Command::Fence { node, force, then } => fence::run(&node, force, &then),

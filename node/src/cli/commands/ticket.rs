@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::cli::shared::arguments::Target;
 use crate::cli::shared::confirm::Unattended;
-use crate::cli::shared::consent::Consent;
+use crate::cli::shared::consent::{Consent, ForceFencing};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
@@ -65,12 +65,16 @@ enum Command {
     Standby {
         ticket: String,
         #[command(flatten)]
+        force: ForceFencing,
+        #[command(flatten)]
         then: StateChangeArgs,
     },
     /// End standby
     #[command(after_help = "Example: lockstep ticket activate site-a")]
     Activate {
         ticket: String,
+        #[command(flatten)]
+        force: ForceFencing,
         #[command(flatten)]
         then: StateChangeArgs,
     },
@@ -81,6 +85,8 @@ enum Command {
         name: String,
         value: String,
         #[command(flatten)]
+        force: ForceFencing,
+        #[command(flatten)]
         then: StateChangeArgs,
     },
     /// Remove an attribute of a ticket
@@ -89,6 +95,8 @@ enum Command {
         ticket: String,
         name: String,
         #[command(flatten)]
+        force: ForceFencing,
+        #[command(flatten)]
         then: StateChangeArgs,
     },
     /// Delete a ticket's state
@@ -96,43 +104,45 @@ enum Command {
     Remove {
         ticket: String,
         #[command(flatten)]
+        force: ForceFencing,
+        #[command(flatten)]
         then: StateChangeArgs,
     },
 }
 
 pub(crate) fn run(arguments: Args) -> Outcome {
     use TicketChangeText as Change;
-    let (ticket, change, then) = match arguments.command {
+    let confirmed = |force| Consent { outages: true, ..Consent::routine(force) };
+    let (ticket, change, consent, then) = match arguments.command {
         Command::List { json, target } => return list(&target, json),
         Command::Grant { ticket, force, then } => {
             let danger = "if another site has this ticket, what depends on it will run twice: make sure \
                           that no other site holds it";
             confirm_on_cluster(danger, force, &then)?;
-            (ticket, Change::Grant, then)
+            (ticket, Change::Grant, confirmed(force), then)
         }
         Command::Revoke { ticket, force, then } => {
             let danger = "what depends on this ticket will be treated by its loss-policy at once: it may \
                           be fenced (`lockstep ticket standby` stops it in order)";
             confirm_on_cluster(danger, force, &then)?;
-            (ticket, Change::Revoke, then)
+            (ticket, Change::Revoke, confirmed(force), then)
         }
-        Command::Standby { ticket, then } => (ticket, Change::Standby, then),
-        Command::Activate { ticket, then } => (ticket, Change::Activate, then),
-        Command::Set { ticket, name, value, then } => {
+        Command::Standby { ticket, force, then } => (ticket, Change::Standby, force.into(), then),
+        Command::Activate { ticket, force, then } => (ticket, Change::Activate, force.into(), then),
+        Command::Set { ticket, name, value, force, then } => {
             let value = Some(value);
-            (ticket, Change::Attribute { name, value }, then)
+            (ticket, Change::Attribute { name, value }, force.into(), then)
         }
-        Command::Unset { ticket, name, then } => {
+        Command::Unset { ticket, name, force, then } => {
             let value = None;
-            (ticket, Change::Attribute { name, value }, then)
+            (ticket, Change::Attribute { name, value }, force.into(), then)
         }
-        Command::Remove { ticket, then } => (ticket, Change::Remove, then),
+        Command::Remove { ticket, force, then } => (ticket, Change::Remove, force.into(), then),
     };
     let live = then.changing.cluster_or_file()?;
     let command =
         command::Command::Ticket { ticket: ticket.clone(), change: change.clone().into() };
-    let is_confirmed = matches!(change, Change::Grant | Change::Revoke);
-    review::commands(&live, [command], Consent { outages: is_confirmed, ..Consent::ROUTINE })?;
+    review::commands(&live, [command], consent)?;
     let gives_up = matches!(change, Change::Standby | Change::Revoke | Change::Remove);
     let request = TicketRequest { ticket, change };
     let answer = live.change_ticket(&request)?;

@@ -1,10 +1,11 @@
-//! Looks at a change before it takes effect: shows it for `--dry-run`, asks if other services would stay down, and applies
-//! `drill-policy`.
+//! Looks at a change before it takes effect: shows it for `--dry-run`, refuses it if it causes a fencing, asks if other
+//! services would stay down, and applies `drill-policy`.
 
 mod left_behind;
 mod reserve;
 mod wording;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -19,9 +20,10 @@ use lockstep_daemon::analysis::drill::{
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{Consequence, DrillConditions, Preview};
 use lockstep_engine::parse::Document;
+use lockstep_engine::value::boolean;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::Command;
-use lockstep_model::cluster::sandbox;
+use lockstep_model::cluster::{sandbox, status};
 use lockstep_model::edit::protection;
 use lockstep_model::operation::{Retirement, Step, Steps};
 use lockstep_model::policy::{self, Engine};
@@ -35,7 +37,7 @@ use super::live::{Live, epoch, not_current};
 use super::lookup::refusal;
 use super::output;
 
-/// Scripts do not wait for a preview of a CIB with more bytes than this.
+/// If the CIB has more bytes than this, the review of a routine change in a script only looks for fencings.
 const MAX_UNATTENDED: usize = 200_000;
 
 pub(crate) const NOTHING_CHANGED: &str = "This was a dry run: nothing was changed.\n";
@@ -180,30 +182,29 @@ pub(crate) fn edit(
     consent: Consent,
     edit: impl FnOnce(&mut Document) -> Outcome,
 ) -> Outcome {
-    if consent == Consent::ROUTINE && !wants_preview(live, consent) {
+    let is_brief = consent.is_routine() && !wants_preview(live, consent);
+    if is_brief && live.is_file() {
         return Ok(());
     }
     let Some([before, after]) = edited(live, edit)? else { return Ok(()) };
-    Change { before: &before, after: &after, way: Way::AtOnce }.review(live, consent)
+    let change = Change { before: &before, after: &after, way: Way::AtOnce };
+    if is_brief { change.review_briefly(live, consent) } else { change.review(live, consent) }
 }
 
-/// Reviews the shutdown or the fencing of a node. In scripts, only `drill-policy=refuse` delays these.
+/// Reviews the shutdown or the fencing of a node. In scripts, only `drill-policy=refuse` delays a fencing.
 pub(crate) fn departure(live: &Live, node: &str, is_fenced: bool, consent: Consent) -> Outcome {
     let shut_down = |cib: &mut Document| {
         let node = super::lookup::find_node(cib, node)?;
         attributes::set_transient(cib, &node, SHUTDOWN, Some(&Live::now().seconds.to_string()));
         Ok(())
     };
-    match edited(live, shut_down)? {
-        Some([before, after])
-            if live.is_dry_run()
-                || has_terminal()
-                || DrillPolicy::of(&before) == DrillPolicy::Refuse =>
-        {
-            let way = if is_fenced { Way::ByFencing(node) } else { Way::AtOnce };
-            Change { before: &before, after: &after, way }.review(live, consent)
-        }
-        _ => Ok(()),
+    let Some([before, after]) = edited(live, shut_down)? else { return Ok(()) };
+    let way = if is_fenced { Way::ByFencing(node) } else { Way::AtOnce };
+    let change = Change { before: &before, after: &after, way };
+    if live.is_dry_run() || has_terminal() || DrillPolicy::of(&before) == DrillPolicy::Refuse {
+        change.review(live, consent)
+    } else {
+        change.review_briefly(live, consent)
     }
 }
 
@@ -322,48 +323,92 @@ impl Change<'_> {
         output::print(&(text(&changes, preview) + NOTHING_CHANGED))
     }
 
+    /// Whether the change can cause a fencing that the operator has not asked for.
+    fn may_cause_fencing(&self, live: &Live) -> bool {
+        let fences = status::option(self.after, "fencing-enabled").and_then(boolean) != Some(false);
+        fences && !live.is_file() && !matches!(self.way, Way::ByFencing(_))
+    }
+
+    /// Refuses the change if it causes a fencing. `predict` is only called if that is possible.
+    fn refuse_fencings<'p>(
+        &self,
+        live: &Live,
+        consent: Consent,
+        predict: impl FnOnce() -> Option<&'p Preview>,
+    ) -> Outcome {
+        let preview = self.may_cause_fencing(live).then(predict).flatten();
+        let nodes = preview.map_or(&[][..], |preview| &preview.caused_fencings);
+        if nodes.is_empty() || consent.fencings {
+            return Ok(());
+        }
+        let why = left_behind::danger(self.before, self.after).map(|why| why + "\n");
+        let message = format!(
+            "this change gets {} fenced\n{}Nothing was changed. --force applies it anyway.",
+            some_of(nodes),
+            why.unwrap_or_default()
+        );
+        Err(Failure::new(Exit::NotSafe, message))
+    }
+
+    /// The part of the review that no change skips.
+    fn review_briefly(self, live: &Live, consent: Consent) -> Outcome {
+        let preview = LazyCell::new(|| self.predict(live).ok());
+        self.refuse_fencings(live, consent, || preview.as_ref())
+    }
+
+    /// Shows the change, and returns the refusal that it would meet.
+    fn dry_run(&self, live: &Live, consent: Consent) -> Outcome {
+        let Self { before, after, .. } = *self;
+        require_quorum(live)?;
+        check_protection([before, after])?;
+        let impact = self.impact(live, consent)?;
+        let preview = Preview { reserve: impact.as_ref().map(Impact::all), ..self.predict(live)? };
+        self.show(live, &preview)?;
+        self.refuse_fencings(live, consent, || Some(&preview))?;
+        left_behind::danger(before, after).inspect(|danger| output::remark(danger));
+        reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent)?;
+        Err(Failure::new(if preview.blocked_by.is_some() { Exit::Error } else { Exit::Ok }, ""))
+    }
+
+    fn impact(&self, live: &Live, consent: Consent) -> Result<Option<Impact>, Failure> {
+        if self.is_restart() {
+            return Ok(None);
+        }
+        reserve::losses(live, self.before, self.after, consent)
+    }
+
     /// A dry run ends the command here.
     fn review(self, live: &Live, consent: Consent) -> Outcome {
         let Self { before, after, .. } = self;
         if live.is_dry_run() {
-            require_quorum(live)?;
+            return self.dry_run(live, consent);
         }
         check_protection([before, after])?;
+        // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
+        let preview = LazyCell::new(|| self.predict(live).ok());
+        self.refuse_fencings(live, consent, || preview.as_ref())?;
         match left_behind::danger(before, after) {
-            Some(danger) if live.is_file() || live.is_dry_run() || consent.outages => {
-                output::remark(&danger);
-            }
+            Some(danger) if live.is_file() || consent.outages => output::remark(&danger),
             Some(danger) => live.confirm(&danger, false, Unattended::Proceeds)?,
             None => {}
         }
-        let predict = || self.predict(live);
-        let impact =
-            if self.is_restart() { None } else { reserve::losses(live, before, after, consent)? };
-        let reserve = impact.as_ref().map(Impact::all);
-        let enforced = reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent);
-        if live.is_dry_run() {
-            let preview = Preview { reserve, ..predict()? };
-            self.show(live, &preview)?;
-            let exit = if preview.blocked_by.is_some() { Exit::Error } else { Exit::Ok };
-            return enforced.and(Err(Failure::new(exit, "")));
-        }
-        if let Some(warning) = enforced? {
+        let losses = self.impact(live, consent)?.unwrap_or_default().unexpected;
+        if let Some(warning) = reserve::enforce(before, &losses, consent)? {
             output::remark(&format!("warning: {warning}"));
         }
         // The attempt would only interrupt the services that depend on the resource.
         if matches!(self.way, Way::Whole(_, Some(_)))
             && !consent.errors
-            && let Ok(Preview { blocked_by: Some(id), .. }) = predict()
+            && let Some(Preview { blocked_by: Some(id), .. }) = &*preview
         {
             let message = format!(
                 "{id} would not stop, so nothing was applied\n`lockstep status` shows why. --force tries it anyway."
             );
             return Err(Failure::new(Exit::Error, message));
         }
-        // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
-        let preview = wants_preview(live, consent).then(predict).and_then(Result::ok);
+        let preview = wants_preview(live, consent).then(|| preview.as_ref()).flatten();
         match preview
-            .and_then(|preview| side_effect(&preview, &changes::between(before, after).subjects))
+            .and_then(|preview| side_effect(preview, &changes::between(before, after).subjects))
         {
             // A restart is never meant to take a service down.
             Some(danger) if self.is_restart() && !has_terminal() => {

@@ -34,7 +34,7 @@ fn no_command_forgets_a_service_that_was_left_behind_in_maintenance() {
         assert!(machines.place("db").contains("w1"), "{line}: {}", machines.place("db"));
     }
 
-    machines.ok("lockstep option set maintenance-mode=false");
+    machines.ok("lockstep option set maintenance-mode=false --force");
     machines.until_fencing_fails("w1");
     assert_eq!(machines.db_hosts(), ["w1"]);
     machines.ok("rm w1/db.runs; lockstep node confirm-down w1 --force");
@@ -122,8 +122,11 @@ fn a_worker_without_a_quorum_ends_with_an_error_if_its_service_stays() {
 fn long_a_node_that_has_left_a_service_behind_is_fenced_before_that_is_recovered() {
     for (hold, release) in [
         ("lockstep node maintenance n2", "crm_attribute --node n2 --name maintenance --delete"),
-        ("lockstep resource unmanage db", "lockstep resource manage db"),
-        ("lockstep option set maintenance-mode=true", "lockstep option set maintenance-mode=false"),
+        ("lockstep resource unmanage db", "lockstep resource manage db --force"),
+        (
+            "lockstep option set maintenance-mode=true",
+            "lockstep option set maintenance-mode=false --force",
+        ),
     ] {
         let mut machines = Machines::running(&Setup::new(&["n1", "n2", "n3"], "n2"));
         machines.until_db_runs_on(&["n2"]);
@@ -150,7 +153,7 @@ fn a_shutdown_that_would_end_badly_is_announced() {
     machines.ok(&format!("! {preview} 2>&1 | grep -e 'cannot stop' -e fenced"));
 
     machines.ok("crm_attribute --node w1 --name maintenance --update true --lifetime reboot");
-    machines.ends(preview, 0, "get it fenced");
+    machines.ends(preview, 107, "get it fenced");
     machines.ok("crm_attribute --node w1 --name maintenance --delete --lifetime reboot");
 
     machines.ok("lockstep resource unmanage web");

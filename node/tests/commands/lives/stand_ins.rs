@@ -65,7 +65,7 @@ fn long_a_disarmed_watchdog_proves_nothing_about_a_service_that_was_left_behind(
 
     machines.start("n1");
     machines.start("n2");
-    machines.until("lockstep option set maintenance-mode=false");
+    machines.until("lockstep option set maintenance-mode=false --force");
     machines.until_fencing_fails("n3");
     machines.prints("stonith_admin --history n3 --verbose", "watchdog disarmed");
     assert_eq!(machines.db_hosts(), ["n3"]);

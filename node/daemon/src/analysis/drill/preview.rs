@@ -142,6 +142,8 @@ struct Present<'p> {
     services: Services,
     /// What works once the running actions have ended.
     imminent: Services,
+    /// The lost nodes whose fencing only waits for the first device or resource.
+    overdue: BTreeSet<String>,
 }
 
 impl<'p> Present<'p> {
@@ -150,16 +152,23 @@ impl<'p> Present<'p> {
         now: Timestamp,
         conditions: &'p DrillConditions,
     ) -> Result<Self, DrillError> {
-        let read =
-            |cib| catching(|| Ok(Services::of(&lockstep_engine::Cluster::read(cib, now)?.state)));
-        let services = read(cib)?;
+        let read = |cib| {
+            catching(|| {
+                let cluster = lockstep_engine::Cluster::read(cib, now)?;
+                Ok((Services::of(&cluster.state), overdue_fencings(&cluster)))
+            })
+        };
+        let (services, overdue) = read(cib)?;
         let advanced = (!conditions.running.is_empty()).then(|| with_successes(cib, conditions));
-        let mut imminent = advanced.as_ref().map_or_else(|| Ok(services.clone()), read)?;
+        let mut imminent = match &advanced {
+            Some(advanced) => read(advanced)?.0,
+            None => services.clone(),
+        };
         imminent.count_outages_since(&services);
         for (node, resource) in status::failed_stops(cib) {
             imminent.add_remains((node.to_owned(), resource.to_owned()));
         }
-        Ok(Self { cib, now, conditions, services, imminent })
+        Ok(Self { cib, now, conditions, services, imminent, overdue })
     }
 
     /// The preview of another CIB, and of the `events` that follow it.
@@ -224,11 +233,14 @@ impl<'p> Present<'p> {
         let effects = alike.into_iter().map(|((anyway, fate), services)| -> Consequence {
             fate.into_consequence(services, anyway, &self.services, with)
         });
+        let caused = &with.fence_targets() - &without.fence_targets();
+        let caused = caused.into_iter().filter(|node| !self.overdue.contains(*node));
         Ok(Preview {
             effects: effects.collect(),
             reserve: None,
             assumptions: self.assumptions(with).into_iter().chain(timing).collect(),
             fenced: with.fenced.iter().cloned().collect(),
+            caused_fencings: caused.cloned().collect(),
             blocked_by: with.blocked_by.clone(),
         })
     }
@@ -249,6 +261,16 @@ impl<'p> Present<'p> {
         let probes = unknown.map(|names| format!("probes find no further instance of {names}"));
         end.assumptions.iter().cloned().chain(running).chain(probes).collect()
     }
+}
+
+/// The engine plans no fencing without a device or without resources. A change that adds them is not the cause.
+fn overdue_fencings(cluster: &lockstep_engine::Cluster) -> BTreeSet<String> {
+    let (state, options) = (&cluster.state, &cluster.config.options);
+    let is_unable = !state.have_fencing || state.resources.iter().next().is_none();
+    let is_overdue = is_unable && options.fencing_enabled && !options.maintenance_mode;
+    let lost =
+        state.nodes.enumerate().filter(|(id, _)| is_overdue && state.node_states[*id].unclean);
+    lost.map(|(_, node)| node.name.clone()).collect()
 }
 
 /// The configuration of the fence devices, as XML.

@@ -123,7 +123,9 @@ fn warn_of_fencing(
         return problem;
     }
     let nodes = listed(&left);
-    problem.advised(format!("first start Lockstep on {nodes}, or this has {nodes} fenced:"))
+    problem.advised(format!(
+        "first start Lockstep on {nodes}, or this needs --force, and has {nodes} fenced:"
+    ))
 }
 
 /// The primitives among these resources that should run, and are known to run nowhere.

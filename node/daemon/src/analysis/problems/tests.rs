@@ -613,7 +613,8 @@ fn a_service_on_a_node_that_is_shut_down_is_a_warning_except_in_maintenance() {
         let names_way_out = found.help.is_some_and(|it| it.contains("node confirm-down n2"));
         assert_eq!(names_way_out, task == "start", "{maintenance} {task}");
         // The notice of the unmanaged service, and the warning of the maintenance.
-        let warning = "→ first start Lockstep on n2, or this has n2 fenced: lockstep ";
+        let warning =
+            "→ first start Lockstep on n2, or this needs --force, and has n2 fenced: lockstep ";
         let warned = told.lines(&[]).iter().filter(|line| line.contains(warning)).count();
         let expected = if task == "start" { 1 + usize::from(maintenance == "true") } else { 0 };
         assert_eq!(warned, expected, "{maintenance} {task}");

@@ -20,6 +20,9 @@ pub struct Preview {
     /// The nodes that would be fenced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fenced: Vec<String>,
+    /// The nodes that the cluster would try to fence only because of the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caused_fencings: Vec<String>,
     /// A resource that has to stop first, and would not. Then the change is given up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,

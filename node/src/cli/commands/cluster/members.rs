@@ -205,7 +205,7 @@ pub(super) fn leave(arguments: &Leave) -> Outcome {
     let live = Live::new(&Target { api: config.api })?.reviewing(review);
     confirm_departure(&live, &live.members()?, &config.node, false)?;
     if live.is_dry_run() {
-        return review::departure(&live, &config.node, false, Consent::ROUTINE);
+        return review::departure(&live, &config.node, false, Consent::NEVER_REFUSED);
     }
     let leaving = Leaving::begin(&config)?;
     output::print("leaving: managed services are moved to other nodes\n")?;

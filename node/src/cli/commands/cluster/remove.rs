@@ -60,7 +60,7 @@ pub(super) fn run(Args { who, force, changing }: &Args) -> Outcome {
         live.confirm(&danger, *force, Unattended::NeedsForce)?;
     }
     if live.is_dry_run() {
-        return review::departure(&live, node, false, Consent::ROUTINE);
+        return review::departure(&live, node, false, Consent::NEVER_REFUSED);
     }
     let answer = live.send(|client| client.remove_machine(who))?;
     if let Some(id) = answer.controller {

@@ -26,7 +26,7 @@ pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     live.confirm(&danger, force, Unattended::NeedsForce)?;
     let node = live.node_name(node)?;
     if live.is_dry_run() {
-        return review::edit(&live, Consent::ROUTINE, |cib| {
+        return review::edit(&live, Consent::NEVER_REFUSED, |cib| {
             let id = status::node_id(cib, &find_node(cib, &node)?).unwrap_or_else(|| node.clone());
             if status::members(cib).any(|member| member == node) {
                 return Err(Failure::new(Exit::NotSafe, format!("{node} is online")));

@@ -25,7 +25,8 @@ pub(crate) const TIMEOUT_S: u64 = 120;
 pub(super) fn run(node: &str, force: bool, then: &StateChangeArgs) -> Outcome {
     let danger = format!("{node} is switched off or restarted at once, whatever runs there");
     let live = then.changing.cluster()?;
-    review::departure(&live, &live.node_name(node)?, true, Consent::to_all(force))?;
+    let consent = Consent { fencings: true, ..Consent::to_all(force) };
+    review::departure(&live, &live.node_name(node)?, true, consent)?;
     live.confirm(&danger, force, Unattended::Proceeds)?;
     let patience = &then.waiting.patience;
     let fencing = Fencing::new(&live, node)?;

@@ -20,7 +20,7 @@ pub(super) fn run(nodes: &[String], force: bool, then: &ChangeArgs) -> Outcome {
     if !force && !live.is_file() && !live.is_dry_run() {
         nodes.iter().try_for_each(|node| until_back(&live, node))?;
     }
-    switch(nodes, NodeState::Ready, Consent::ROUTINE, then)
+    switch(nodes, NodeState::Ready, Consent::routine(force), then)
 }
 
 /// The services of a node in maintenance continue when Lockstep stops there. If maintenance ended

@@ -13,7 +13,7 @@ use crate::cli::shared::versions;
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     id: String,
-    /// Delete it even if it is running; it is stopped first
+    /// Delete it even if it is running, or if that causes a fencing; it is stopped first
     #[arg(long)]
     force: bool,
     #[command(flatten)]

@@ -3,7 +3,7 @@
 use lockstep_model::edit::place;
 use lockstep_model::operation::{Done, Goal, Operation, Relocation, Scope};
 
-use crate::cli::shared::consent::Consent;
+use crate::cli::shared::consent::{Consent, ForceFencing};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::{Changed, Live, until};
 use crate::cli::shared::lookup::find;
@@ -43,7 +43,7 @@ pub(super) struct BanArgs {
     node: Option<String>,
     #[command(flatten)]
     limits: Limits,
-    /// Ban it even if that reduces the reserve
+    /// Ban it even if that causes a fencing, or reduces the reserve
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -60,6 +60,8 @@ pub(super) struct ClearArgs {
     /// Only constraints that have expired; for all resources if none is given
     #[arg(long)]
     expired: bool,
+    #[command(flatten)]
+    force: ForceFencing,
     #[command(flatten)]
     then: ChangeArgs,
 }
@@ -86,16 +88,17 @@ fn constrain(operation: &Operation, force: bool, then: &ChangeArgs) -> Outcome {
     operate::report(&live, then, operate::at_once(&live, operation, consent)?)
 }
 
-pub(super) fn clear(ClearArgs { resource, node, expired, then }: &ClearArgs) -> Outcome {
+pub(super) fn clear(ClearArgs { resource, node, expired, force, then }: &ClearArgs) -> Outcome {
+    let consent = Consent::from(*force);
     let live = then.cluster_or_file()?;
     let changed = match resource.clone().filter(|_| !expired) {
         Some(resource) => {
             let operation = Operation::Clear { resource, node: node.clone(), scope: Scope::Whole };
             let Changed { result: Done { ids, .. }, index, notes } =
-                operate::at_once(&live, &operation, Consent::ROUTINE)?;
+                operate::at_once(&live, &operation, consent)?;
             Changed { result: ids, index, notes }
         }
-        None => revise(&live, Consent::ROUTINE, |cib| {
+        None => revise(&live, consent, |cib| {
             resource.as_ref().map(|id| find(cib, id)).transpose()?;
             Ok(place::clear_expired(cib, resource.as_deref(), node.as_deref(), Live::now()))
         })?,

@@ -41,7 +41,7 @@ pub(super) fn run(Args { id, name, then }: &Args) -> Outcome {
     let changes = rename::in_words(&names);
     if live.is_dry_run() {
         // The cluster refuses a name that would change any service.
-        return review::whole(&live, [&cib, &cib], &changes, None, Consent::ROUTINE);
+        return review::whole(&live, [&cib, &cib], &changes, None, Consent::NEVER_REFUSED);
     }
     finish(
         &live,

@@ -7,7 +7,7 @@ use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::operation::{Goal, Operation};
 
 use super::whereabouts;
-use crate::cli::shared::consent::Consent;
+use crate::cli::shared::consent::{Consent, ForceFencing};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
@@ -28,14 +28,22 @@ pub(super) struct Args {
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
+    force: ForceFencing,
+    #[command(flatten)]
     patience: Patience,
     #[command(flatten)]
     changing: Changing,
 }
 
 pub(super) fn run(arguments: &Args) -> Outcome {
-    let Args { resource, node, patience, quiet, changing, wait: _ } = arguments;
-    restart(&changing.cluster()?, resource, node.as_deref(), patience, *quiet)
+    let Args { resource, node, patience, quiet, force, changing, wait: _ } = arguments;
+    restart(
+        &changing.cluster()?,
+        resource,
+        node.as_deref(),
+        (*force).into(),
+        Wait { patience, quiet: *quiet },
+    )
 }
 
 /// Stops a resource, or its instance on a node, and starts it again.
@@ -43,9 +51,10 @@ pub(crate) fn restart(
     live: &Live,
     id: &str,
     node: Option<&str>,
-    patience: &Patience,
-    quiet: bool,
+    consent: Consent,
+    wait: Wait<'_>,
 ) -> Outcome {
+    let Wait { patience, quiet } = wait;
     // Without a quorum, it would stay unknown whether the resource is left stopped.
     live.catch_up()?;
     let cib = live.cib()?;
@@ -53,7 +62,7 @@ pub(crate) fn restart(
     let restart = |limit_s| {
         let (resource, node) = (id.to_owned(), node.map(str::to_owned));
         let steps = operate::steps(&Operation::Restart { resource, node, limit_s }, &cib)?;
-        operate::in_steps(live, &cib, &steps, Consent::ROUTINE, Wait { patience, quiet })
+        operate::in_steps(live, &cib, &steps, consent, wait)
     };
     // If this process is killed, the stop ends when it would have given up. ACLs may allow a role, but not its rule.
     let released = match restart(Some(patience.timeout.try_into().unwrap_or(u32::MAX))) {

@@ -59,7 +59,7 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
     };
     if live.is_dry_run() {
         let operation = Operation::CleanUp(request.into());
-        return review::edit(&live, Consent::ROUTINE, |cib| {
+        return review::edit(&live, Consent::NEVER_REFUSED, |cib| {
             operation.begin(cib, Live::now()).map(drop).map_err(|why| refusal(cib, why))
         });
     }

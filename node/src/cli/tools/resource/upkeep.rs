@@ -9,6 +9,8 @@ use lockstep_model::edit;
 use super::super::answer::Answer;
 use super::{Failure, Outcome, find};
 use crate::cli::commands::resource::restart;
+use crate::cli::shared::consent::Consent;
+use crate::cli::shared::operate::Wait;
 use crate::cli::shared::wait::Patience;
 
 #[derive(Debug, clap::Args)]
@@ -172,7 +174,8 @@ fn whole(cib: &lockstep_engine::parse::Document, id: &str, alone: bool) -> Resul
 fn start_again(all: &super::Args) -> Outcome {
     let patience = all.upkeep.patience()?;
     let live = all.place.cluster()?;
-    restart::restart(&live, all.id()?, all.node.as_deref(), &patience, true)
+    let wait = Wait { patience: &patience, quiet: true };
+    restart::restart(&live, all.id()?, all.node.as_deref(), Consent::NEVER_REFUSED, wait)
 }
 
 fn wait(all: &super::Args) -> Outcome {

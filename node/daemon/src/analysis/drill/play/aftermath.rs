@@ -34,6 +34,11 @@ pub(in crate::analysis::drill) struct Blockade {
 }
 
 impl Aftermath {
+    /// The nodes that plans have fenced, or have tried to fence.
+    pub(in crate::analysis::drill) fn fence_targets(&self) -> BTreeSet<&String> {
+        self.fenced.iter().chain(self.blockade.iter().flat_map(|it| &it.unfenced)).collect()
+    }
+
     fn steps_of(&self, service: &str, wanted: &str) -> impl Iterator<Item = &DrillStep> {
         let steps = self.steps.get(service).into_iter().flatten();
         steps.filter(move |step| parts_of(&step.key).is_some_and(|(_, task, _)| task == wanted))

@@ -104,6 +104,29 @@ fn a_changed_fence_device_is_tried_again() {
 }
 
 #[test]
+fn a_change_is_only_the_cause_of_a_fencing_that_is_not_due_anyway() {
+    let lost = lose(&settled(""), "n3");
+    let with = |edit: &dyn Fn(&mut Document)| {
+        let mut cib = lost.clone();
+        edit(&mut cib);
+        cib
+    };
+    let maintained = with(&|cib| edit::option::set(cib, "maintenance-mode", "true"));
+    let disabled = with(&|cib| edit::option::set(cib, "fencing-enabled", "false"));
+    let without_device =
+        with(&|cib| drop(edit::delete(cib, edit::resource(cib, "power").unwrap())));
+    let corrected =
+        with(&|cib| cib.set_attr(edit::resource(cib, "power").unwrap(), "type", "fence_other"));
+    for conditions in [DrillConditions::default(), unfenced("n3")] {
+        let caused = |cibs| preview(cibs, None, NOW, &conditions).unwrap().caused_fencings;
+        assert_eq!(caused([&maintained, &lost]), ["n3"]);
+        assert_eq!(caused([&disabled, &lost]), ["n3"]);
+        assert_eq!(caused([&lost, &corrected]), [""; 0]);
+        assert_eq!(caused([&without_device, &lost]), [""; 0]);
+    }
+}
+
+#[test]
 fn replicas_without_a_score_get_no_primary() {
     let ban = "<rsc_location id='b' rsc='dbs' role='Promoted' score='-INFINITY' node='n3'/>";
     let bans = ["n1", "n2", "n3"]
