@@ -7,6 +7,7 @@ pub(crate) mod confirm;
 pub(crate) mod consent;
 pub(crate) mod date;
 pub(crate) mod failure;
+pub(crate) mod fencings;
 pub(crate) mod gate;
 pub(crate) mod goal;
 pub(crate) mod live;

@@ -1,6 +1,6 @@
 //! Fencing by hand.
 
-use crate::harness::{TestCluster, power};
+use crate::harness::{TestCluster, dummy, power};
 
 #[test]
 fn a_device_is_called_for_a_node_that_left_in_order() {
@@ -77,4 +77,38 @@ fn a_device_can_be_corrected_while_a_fencing_is_due() {
     cluster.local.power_off("n2").unwrap();
     cluster.until("stonith_admin --history n2 --verbose | grep -i failed");
     cluster.ends("lockstep resource update power pcmk_reboot_action= --wait", 0, "fenced n2");
+}
+
+#[test]
+fn a_wait_fails_if_its_change_gets_a_node_fenced() {
+    let stuck = r#"<instance_attributes id="p"><nvpair id="p-f" name="fail" value="stop"/></instance_attributes>"#;
+    for command in [
+        "resource delete db --force",
+        "resource restart db",
+        "config apply without.toml --prune --wait",
+        "config apply without.toml --prune --json",
+    ] {
+        let cluster = TestCluster::new(&["n1"], &["n2"], &power(""));
+        cluster.ok("lockstep resource defaults resource-stickiness=9 && lockstep config export >without.toml");
+        cluster.ok("lockstep node standby n1 --wait");
+        cluster.ok(&format!("cibadmin -C -o resources -X '{}'", dummy("db", stuck)));
+        cluster.ok("lockstep resource wait db && lockstep node online n1 --wait");
+        cluster.ends(
+            &format!("lockstep {command}"),
+            1,
+            "n2 was fenced, because db could not be stopped",
+        );
+    }
+}
+
+#[test]
+fn a_wait_fails_after_a_fencing_that_was_forced() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep resource move shop n2 --wait && lockstep resource unmanage shop --wait");
+    cluster.ok("lockstep node shutdown n2 --wait");
+    cluster.ends(
+        "lockstep resource manage shop --force --wait",
+        1,
+        "n2 was fenced, because of this change",
+    );
 }

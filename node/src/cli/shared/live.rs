@@ -12,6 +12,7 @@
 mod connection;
 mod on_file;
 
+use std::cell::{RefCell, RefMut};
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -32,6 +33,7 @@ use super::arguments::Target;
 use super::cib_file::{CibFile, Instead, needs_cluster};
 use super::consent::Review;
 use super::failure::{Failure, Outcome};
+use super::fencings::Fencings;
 
 /// Number of attempts to change a configuration that others are changing, too.
 const ATTEMPTS: usize = 20;
@@ -46,6 +48,7 @@ pub(crate) struct Live {
     review: Review,
     /// The names that resources are shown with, although they do not have them yet.
     tried: Names,
+    fencings: RefCell<Fencings>,
 }
 
 /// Where the CIB is.
@@ -61,12 +64,15 @@ impl Live {
 
     /// The cluster behind a client's controller.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        let backend = Backend::Cluster(Connection::new(client)?);
-        Ok(Self { backend, review: Review::Agreed, tried: Names::new() })
+        Ok(Self::with_backend(Backend::Cluster(Connection::new(client)?)))
     }
 
     pub(crate) fn on_file(file: CibFile) -> Self {
-        Self { backend: Backend::File(file), review: Review::Agreed, tried: Names::new() }
+        Self::with_backend(Backend::File(file))
+    }
+
+    fn with_backend(backend: Backend) -> Self {
+        Self { backend, review: Review::Agreed, tried: Names::new(), fencings: RefCell::default() }
     }
 
     /// The cluster, or the file that stands in for it.
@@ -182,6 +188,10 @@ impl Live {
 
     pub(crate) fn review(&self) -> Review {
         self.review
+    }
+
+    pub(crate) fn fencings(&self) -> RefMut<'_, Fencings> {
+        self.fencings.borrow_mut()
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {

@@ -10,6 +10,7 @@ use lockstep_base::text::{counted, for_terminal, some_of};
 use lockstep_daemon::api::types::{ActionStatus, EventText, ResourceStatus, Status, parts_of};
 use lockstep_model::orders::ResultCode;
 
+use super::fencings::fencing_of;
 use super::goal::{Goal, tells_of};
 
 /// The result names this many places.
@@ -23,10 +24,6 @@ pub(crate) struct Progress {
     /// The resources that have changed their state.
     changed: BTreeSet<String>,
     migrations: Migrations,
-    /// For each node, the latest resource whose stop has failed there.
-    unstopped: BTreeMap<String, String>,
-    /// A line for each node that was fenced after that.
-    fenced: Vec<String>,
 }
 
 /// Follows live migrations, each of which consists of three actions.
@@ -92,8 +89,6 @@ impl Progress {
             clock: Clock::start(),
             changed: BTreeSet::new(),
             migrations: Migrations::default(),
-            unstopped: BTreeMap::new(),
-            fenced: Vec::new(),
         }
     }
 
@@ -114,7 +109,6 @@ impl Progress {
             {
                 self.changed.insert(primitive(resource).to_owned());
             }
-            self.follow_fencings(event);
             let words = self.migrations.retell(event, in_words(event));
             if let Some(line) = if self.verbose { in_detail(event) } else { words } {
                 self.print(&format!("{}  {line}", clock::time_of_day(event.at)));
@@ -125,25 +119,11 @@ impl Progress {
         }
     }
 
-    fn follow_fencings(&mut self, event: &EventText) {
-        let Some((key, succeeded)) = event.key.as_deref().zip(event.expected) else { return };
-        if let (Some((id, "stop", _)), Some(node), false) = (parts_of(key), &event.node, succeeded)
-        {
-            self.unstopped.insert(node.clone(), primitive(id).to_owned());
-        } else if let Some((node, _)) = fencing_of(key).filter(|(_, it)| succeeded && *it != "on")
-            && let Some(id) = self.unstopped.remove(node)
-        {
-            self.fenced.push(format!("{node} was fenced, because {id} could not be stopped there"));
-        }
-    }
-
-    /// A line for each resource that was restarted because its migration failed, and for each node that was fenced because
-    /// a stop failed; `None` if there is none.
-    pub(crate) fn harm(&self) -> Option<String> {
-        let lines = self.migrations.restarted.iter().map(|(id, node)| {
+    /// A sentence for each resource that was restarted because its migration failed.
+    pub(crate) fn restarts(&self) -> impl Iterator<Item = String> {
+        self.migrations.restarted.iter().map(|(id, node)| {
             format!("the live migration of {id} failed, so it was restarted on {node}")
-        });
-        lines.chain(self.fenced.iter().cloned()).reduce(|all, line| format!("{all}\n{line}"))
+        })
     }
 
     pub(crate) fn end(self, goal: Option<Goal<'_>>, status: &Status) {
@@ -184,11 +164,6 @@ pub(crate) fn participle(task: &str) -> Option<&'static str> {
 
 fn primitive(instance: &str) -> &str {
     instance.split_once(':').map_or(instance, |(id, _)| id)
-}
-
-/// The target and the action, if this is the key of a fencing.
-fn fencing_of(key: &str) -> Option<(&str, &str)> {
-    key.strip_prefix("stonith-")?.rsplit_once('-')
 }
 
 fn in_detail(event: &EventText) -> Option<String> {
@@ -298,10 +273,9 @@ mod tests {
                 expected: Some(code == "0"),
                 ..EventText::default()
             };
-            progress.follow_fencings(&event);
             progress.migrations.retell(&event, in_words(&event))
         });
-        (lines.collect(), progress.harm())
+        (lines.collect(), progress.restarts().next())
     }
 
     #[test]
@@ -319,13 +293,6 @@ mod tests {
         let expected = "the live migration of vm failed, so it was restarted on n1";
         assert_eq!(error.as_deref(), Some(expected));
         assert_eq!(told(&["vm_migrate_to_0 n3 1", "vm_monitor_0 n3 0"]).1, None);
-    }
-
-    #[test]
-    fn a_fencing_after_a_failed_stop_is_an_error() {
-        let error = told(&["db_stop_0 n3 1", "stonith-n3-reboot n1 0", "db_start_0 n1 0"]).1;
-        assert_eq!(error.as_deref(), Some("n3 was fenced, because db could not be stopped there"));
-        assert_eq!(told(&["db_stop_0 n3 0", "stonith-n3-reboot n1 0"]).1, None);
     }
 
     #[test]

@@ -339,6 +339,7 @@ impl Change<'_> {
         let preview = self.may_cause_fencing(live).then(predict).flatten();
         let nodes = preview.map_or(&[][..], |preview| &preview.caused_fencings);
         if nodes.is_empty() || consent.fencings {
+            live.fencings().foresee(nodes);
             return Ok(());
         }
         let why = left_behind::danger(self.before, self.after).map(|why| why + "\n");

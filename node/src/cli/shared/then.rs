@@ -57,5 +57,5 @@ pub(crate) fn finish(
                 "index": changed.index,
                 "resources": resources,
     }))?;
-    outcome.unwrap_or(Ok(()))
+    outcome.unwrap_or_else(|| live.check_fencings())
 }

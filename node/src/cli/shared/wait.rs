@@ -46,14 +46,18 @@ impl Patience {
 }
 
 impl Waiting {
-    /// With `--wait`, follows the change at a log index.
+    /// With `--wait`, follows the change at a log index. Without it, the command may still have waited between its steps.
     pub(crate) fn follow(
         &self,
         live: &Live,
         index: Option<u64>,
         goal: Option<Goal<'_>>,
     ) -> Outcome {
-        if self.wait { live.reach(index.unwrap_or(0), &self.patience, false, goal) } else { Ok(()) }
+        if self.wait {
+            live.reach(index.unwrap_or(0), &self.patience, false, goal)
+        } else {
+            live.check_fencings()
+        }
     }
 }
 
@@ -123,7 +127,12 @@ impl Live {
 
     fn judge(&self, goal: Option<Goal<'_>>, progress: &Progress) -> Outcome {
         goal.map_or(Ok(()), |goal| self.check(goal))?;
-        progress.harm().map_or(Ok(()), |why| Err(Failure::new(Exit::Error, why)))
+        fail_with(progress.restarts().chain(self.fencings().sentences()))
+    }
+
+    /// Fails if a wait of this command has seen a fencing that its change has brought about.
+    pub(crate) fn check_fencings(&self) -> Outcome {
+        fail_with(self.fencings().sentences())
     }
 
     fn settle_with(
@@ -185,6 +194,7 @@ impl Live {
             let status = look(self)?;
             let news = self.ask(|client| client.events(seen, 0))?;
             seen = seen.max(news.next);
+            news.events.iter().for_each(|event| self.fencings().follow(event));
             progress.show(&news.events, &status);
             if is_done(&status) {
                 return Ok(status);
@@ -202,6 +212,12 @@ impl Live {
             self.ask(|client| client.events(after, wait_ms))?;
         }
     }
+}
+
+/// Fails if there is any of these sentences about harm.
+fn fail_with(harm: impl Iterator<Item = String>) -> Outcome {
+    let message = harm.reduce(|all, next| format!("{all}\n{next}"));
+    message.map_or(Ok(()), |message| Err(Failure::new(Exit::Error, message)))
 }
 
 /// Whether the cluster has finished what follows from everything up to an index.

@@ -182,6 +182,7 @@ const NODE: Layers = &[
     ("cli/shared/cib_file", "CIBs in files"),
     ("cli/shared/agents", "the agents of this machine"),
     ("cli/shared/status_text", "parts of the status as text"),
+    ("cli/shared/fencings", "the fencings that a change brings about"),
     ("cli/shared/live", "the cluster, or the file in its place"),
     ("cli/shared/lookup", "resources and nodes by name"),
     ("cli/shared/versions", "versions of the configuration"),

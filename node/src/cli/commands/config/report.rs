@@ -60,10 +60,11 @@ impl Report {
             None => output::print(NOTHING_TO_CHANGE)?,
         }
         if !then.waiting.wait || live.is_file() || live.is_dry_run() {
-            return Ok(());
+            return live.check_fencings();
         }
         if json {
             live.settle(index.unwrap_or(0), &then.waiting.patience, true)?;
+            live.check_fencings()?;
         } else {
             then.waiting.follow(live, index, None)?;
         }

@@ -37,7 +37,7 @@ pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
     }
     let wait = Wait { patience: &then.waiting.patience, quiet: then.json };
     let changed = operate::in_steps(&live, &cib, &steps, Consent::to_all(*force), wait)?;
-    operate::report(&live, then, changed)?;
+    let outcome = operate::report(&live, then, changed);
     versions::name_undo(&live, &epoch(&cib));
-    Ok(())
+    outcome
 }

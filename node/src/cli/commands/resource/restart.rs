@@ -37,13 +37,9 @@ pub(super) struct Args {
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { resource, node, patience, quiet, force, changing, wait: _ } = arguments;
-    restart(
-        &changing.cluster()?,
-        resource,
-        node.as_deref(),
-        (*force).into(),
-        Wait { patience, quiet: *quiet },
-    )
+    let (live, wait) = (changing.cluster()?, Wait { patience, quiet: *quiet });
+    restart(&live, resource, node.as_deref(), (*force).into(), wait)?;
+    live.check_fencings()
 }
 
 /// Stops a resource, or its instance on a node, and starts it again.
