@@ -48,7 +48,8 @@ pub enum Operation {
     /// Lets the cluster manage a resource, its members, and the groups and clones around it.
     Manage(String),
     Unmanage(String),
-    /// Makes a resource prefer a node; without a node, bans it from its present one. With `force`, it does both.
+    /// Makes a resource prefer a node: by default, the best one besides its present node. With `force`, it is also
+    /// banned from its present node, if nothing else moves it.
     Move {
         relocation: Relocation,
         force: bool,
@@ -72,7 +73,7 @@ pub enum Operation {
 pub enum Scope {
     /// The resource around the member, where only that has the wanted effect.
     Whole,
-    /// The member, as with `crm_resource`.
+    /// The member, as with `crm_resource`. A move also writes the same bans as that tool.
     Named,
 }
 
@@ -97,6 +98,10 @@ pub enum Impossible {
     RunsNowhere(String),
     #[error("{resource} runs on {}: name one of them", listed(nodes))]
     RunsOnSeveral { resource: String, nodes: Vec<String> },
+    #[error("{resource} stays on {node}, because no other node would take it")]
+    NowhereToGo { resource: String, node: String },
+    #[error("{resource} stays on {node}, because it has an infinite score there")]
+    Pinned { resource: String, node: String },
     #[error(transparent)]
     Refused(#[from] Refusal),
 }

@@ -2,18 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::{Date, Timestamp};
 
 use super::{Impossible, Scope, Step, Whereabouts, find, find_node};
 use crate::edit::place::{Placed, Placement};
 use crate::edit::{self, constrain, meta};
+use crate::policy::next_nodes;
 
 /// A move or a ban, as the operator has asked for it.
 #[derive(Clone, Debug)]
 pub struct Relocation {
     pub resource: String,
-    /// By default, the node on which the resource runs or is promoted.
+    /// By default, it concerns the node on which the resource runs or is promoted.
     pub node: Option<String>,
     /// Whether it concerns only the promoted role. A move of a whole promotable clone always does.
     pub promoted: bool,
@@ -34,6 +36,49 @@ impl Place {
     pub(super) fn placement(&self) -> Placement<'_> {
         let Self { resource, node, promoted, until } = self;
         Placement { resource, node, promoted: *promoted, until: *until }
+    }
+
+    fn prefer(&self, leave: Option<&str>, scope: Scope) -> Step {
+        Step::Prefer { place: self.clone(), leave: leave.map(str::to_owned), scope }
+    }
+
+    /// The nodes on which the resource has the role of this place after a step.
+    fn nodes_after(
+        &self,
+        step: &Step,
+        cib: &Document,
+        now: Timestamp,
+    ) -> Result<BTreeSet<String>, Impossible> {
+        let mut after = cib.clone();
+        step.apply(&mut after, now)?;
+        let primitives = edit::primitives(cib, find(cib, &self.resource)?);
+        let role = if self.promoted { Role::Promoted } else { Role::Started };
+        Ok(next_nodes(&after, &primitives, role, now))
+    }
+
+    /// Whether the resource only comes here if it is banned from its present node.
+    fn needs_ban(&self, present: &str, cib: &Document, now: Timestamp) -> Result<bool, Impossible> {
+        let arrives = |leave| {
+            let nodes = self.nodes_after(&self.prefer(leave, Scope::Whole), cib, now);
+            nodes.map(|nodes| nodes.contains(&self.node))
+        };
+        Ok(!arrives(None)? && arrives(Some(present))?)
+    }
+
+    /// Moves the resource from here to the node that the cluster would choose. The step is a preference, because a ban
+    /// would also keep the resource from returning when all other nodes have failed.
+    fn leave(self, cib: &Document, force: bool, now: Timestamp) -> Result<Step, Impossible> {
+        let others = self.nodes_after(&Step::Ban(self.clone()), cib, now)?;
+        let Self { resource, node, .. } = self.clone();
+        let Some(target) = others.into_iter().find(|other| *other != node) else {
+            return Err(Impossible::NowhereToGo { resource, node });
+        };
+        let target = Self { node: target, ..self };
+        let needs_ban = target.needs_ban(&node, cib, now)?;
+        if needs_ban && !force {
+            return Err(Impossible::Pinned { resource, node });
+        }
+        Ok(target.prefer(needs_ban.then_some(&node), Scope::Whole))
     }
 }
 
@@ -62,7 +107,7 @@ impl Relocation {
         let promoted = self.promoted || is_whole && edit::is_promotable(cib, resource);
         let place = self.place(cib, resource, promoted, now)?;
         if self.node.is_none() {
-            return Ok(Step::Ban(place));
+            return if is_whole { place.leave(cib, force, now) } else { Ok(Step::Ban(place)) };
         }
         let found = Whereabouts::of(cib, resource, now);
         let has_primary = promoted || !found.promoted.is_empty();
@@ -71,8 +116,13 @@ impl Relocation {
         if is_there && !force && !(is_whole && is_sent_away(cib, resource, &place.node)) {
             return Ok(Step::Stay(place));
         }
-        let leave = present.filter(|_| force && !is_there).cloned();
-        Ok(Step::Prefer { place, leave, scope: self.scope })
+        let leave = match present.filter(|_| force && !is_there) {
+            Some(present) if !is_whole || place.needs_ban(present, cib, now)? => {
+                Some(present.as_str())
+            }
+            _ => None,
+        };
+        Ok(place.prefer(leave, self.scope))
     }
 
     fn place(

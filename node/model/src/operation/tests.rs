@@ -5,7 +5,7 @@ use lockstep_engine::simulate::{self, Settings};
 
 use super::*;
 use crate::cluster::changelog::Meaning;
-use crate::cluster::command::Command;
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::testing::{Rig, Scripted};
 use crate::edit::difference;
 use crate::policy;
@@ -169,6 +169,52 @@ fn a_move_overrides_what_was_said_about_a_member() {
     let relocation = Relocation { scope: Scope::Named, ..Relocation::new("y", Some("n2")) };
     carry_out(&Operation::Move { relocation, force: true }, &mut cib);
     carry_out(&move_to("x", "n1"), &mut cib);
+}
+
+fn move_away(resource: &str, force: bool) -> Operation {
+    Operation::Move { relocation: Relocation::new(resource, None), force }
+}
+
+fn standby(node: &str) -> Operation {
+    Operation::Switch { nodes: vec![node.into()], state: NodeState::Standby(Lifetime::Permanent) }
+}
+
+#[test]
+fn after_a_move_a_service_returns_if_its_new_node_cannot_run_it() {
+    let forced = Operation::Move { relocation: Relocation::new("x", Some("n2")), force: true };
+    for shape in [SHAPES[0], SHAPES[1], SHAPES[6], SHAPES[7]] {
+        let promoted = Promoted(shape.contains("PROMOTABLE"));
+        for operation in [move_away("x", false), move_away("x", true), forced.clone()] {
+            let mut cib = settled(shape);
+            carry_out(&operation, &mut cib);
+            assert!(is_reached(Goal::On("x", "n2", promoted), &cib), "{shape}: {operation:?}");
+            standby("n2").begin(&mut cib, NOW).unwrap();
+            settle(&mut cib, NOW);
+            assert!(is_reached(Goal::On("x", "n1", promoted), &cib), "{shape}: {operation:?}");
+        }
+    }
+}
+
+#[test]
+fn a_move_does_not_stop_a_service_that_no_other_node_takes() {
+    let mut cib = settled("X");
+    standby("n2").begin(&mut cib, NOW).unwrap();
+    let refused = move_away("x", true).steps(&cib, NOW);
+    assert!(matches!(refused, Err(Impossible::NowhereToGo { .. })), "{refused:?}");
+    let forced = Operation::Move { relocation: Relocation::new("x", Some("n2")), force: true };
+    forced.begin(&mut cib, NOW).unwrap();
+    settle(&mut cib, NOW);
+    assert!(is_reached(Goal::On("x", "n1", Promoted(false)), &cib));
+}
+
+#[test]
+fn only_a_forced_move_overrides_an_infinite_stickiness() {
+    let mut cib = settled("X");
+    let x = find(&cib, "x").unwrap();
+    meta::set(&mut cib, x, "resource-stickiness", "INFINITY");
+    let refused = move_away("x", false).steps(&cib, NOW);
+    assert!(matches!(refused, Err(Impossible::Pinned { .. })), "{refused:?}");
+    carry_out(&move_away("x", true), &mut cib);
 }
 
 #[test]

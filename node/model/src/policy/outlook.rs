@@ -1,5 +1,8 @@
 //! Looks ahead: where the plans for a CIB lead.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use lockstep_engine::config::Role;
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate;
@@ -8,9 +11,13 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::Score;
 use lockstep_engine::{Cluster, Input, plan};
 
+use super::Engine;
 use crate::cluster::nodes::unsteady::hindered;
 use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
+use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::prospects::{Course, Instance, Prospects};
+use crate::cluster::sandbox::Sandbox;
+use crate::cluster::status;
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.
 pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
@@ -26,6 +33,30 @@ pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
         simulate::run(&mut cib, now, &settings).is_ok()
             && plan(&Input { cib: &cib, now }).is_ok_and(|next| !changes_placement(&next.graph))
     })
+}
+
+/// The nodes on which the next plan gives one of these primitives at least this role. Like the cluster, it avoids
+/// half-broken nodes.
+pub(crate) fn next_nodes(
+    cib: &Document,
+    primitives: &BTreeSet<&str>,
+    least: Role,
+    now: Timestamp,
+) -> BTreeSet<String> {
+    let found = guarded(|| {
+        let members = status::members(cib).map(|node| (node, true));
+        let mut sandbox = Sandbox::new(cib.clone(), members, 1, Arc::new(Engine));
+        let input = sandbox.next_input(now);
+        let cluster = Cluster::read(input, now).ok()?;
+        let (state, draft) = (&cluster.state, cluster.decide(input, now).transition.draft);
+        let chosen = state.resources.enumerate().filter(|(id, resource)| {
+            primitives.contains(resource.config_id.as_str())
+                && draft.resource[*id].next_role >= least
+        });
+        let nodes = chosen.filter_map(|(id, _)| draft.resource[id].node);
+        Some(nodes.map(|node| state.nodes[node].name.clone()).collect())
+    });
+    found.flatten().unwrap_or_default()
 }
 
 /// How well the next plan provides for each service. A fence device works without running.

@@ -92,8 +92,8 @@ enum Command {
     Log(log::Args),
     /// Move a resource to another node, and prefer that node until `clear`
     ///
-    /// A member moves with its group, and of a promotable clone the primary moves. Without a node, the resource is
-    /// banned from its present one.
+    /// A member moves with its group, and of a promotable clone the primary moves. The resource can still return if
+    /// its new node fails.
     #[command(after_help = "Example: lockstep resource move db n2 --wait")]
     Move(place::MoveArgs),
     /// Ban a resource from a node until `clear`

@@ -42,6 +42,14 @@ pub(crate) fn refusal(cib: &Document, why: Impossible) -> Failure {
         Impossible::RunsNowhere(_) | Impossible::RunsOnSeveral { .. } => {
             Failure::new(Exit::Usage, why)
         }
+        Impossible::NowhereToGo { ref resource, .. } => {
+            let hint = format!("`lockstep resource explain {resource}` says why.");
+            Failure::new(Exit::Error, format!("{why}\n{hint}"))
+        }
+        Impossible::Pinned { .. } => Failure::new(
+            Exit::NotSafe,
+            format!("{why}\nNothing was changed. --force bans it from that node."),
+        ),
         Impossible::Refused(refusal) => refusal.into(),
     }
 }

@@ -25,11 +25,12 @@ struct Limits {
 #[derive(Debug, clap::Args)]
 pub(super) struct MoveArgs {
     resource: String,
-    /// The new node; without it, the resource is banned from its present one
+    /// The new node; by default, the cluster chooses one
     node: Option<String>,
     #[command(flatten)]
     limits: Limits,
-    /// Ban it from its present node, too; prefer a node even if it already runs there; accept a reduced reserve
+    /// Ban it from its present node if nothing else moves it; prefer a node even if it already runs there; accept a
+    /// fencing, or a reduced reserve
     #[arg(long)]
     force: bool,
     #[command(flatten)]

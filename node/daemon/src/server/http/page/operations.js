@@ -39,7 +39,7 @@ export const OPERATIONS = {
     ...operated("move"), label: "Move", undo: ["clear", "Let the cluster choose again"],
     question: (name, { node }) => `Move ${name}${node ? ` to ${node}` : ""}?`,
     lasting: (name, { node, seconds }) =>
-      `${name} ${node ? `prefers ${node}` : "is banned from its former machine"} ${seconds ? "for an hour" : "until that is cleared"}`,
+      `${name} prefers ${node ?? "its new machine"} ${seconds ? "for an hour" : "until that is cleared"}`,
     command: (name, { node, seconds }) => `lockstep resource move ${name}${node ? ` ${node}` : ""}${seconds ? " --lifetime 1h" : ""}`,
   },
   clear: { ...operated("clear"), label: "Let the cluster choose the machine for", command: (name) => `lockstep resource clear ${name}` },

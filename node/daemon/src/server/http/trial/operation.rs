@@ -23,7 +23,7 @@ pub(in crate::server::http) enum Verb {
     Restart,
     /// End the stop of `restart`.
     Resume,
-    /// Prefer `node` until `clear`; without it, ban the resource from its present node.
+    /// Prefer `node` until `clear`; without it, the best node besides the present one.
     Move,
     /// Remove what `move` has added.
     Clear,
