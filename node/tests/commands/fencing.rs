@@ -112,3 +112,20 @@ fn a_wait_fails_after_a_fencing_that_was_forced() {
         "n2 was fenced, because of this change",
     );
 }
+
+#[test]
+fn the_status_never_recommends_or_hides_disabled_fencing() {
+    let cluster = TestCluster::new(&["n1", "n2", "n3"], &[], &(power("") + &dummy("db", "")));
+    cluster.ok("lockstep option set fencing-enabled=false --wait");
+    cluster.ends("lockstep status --check", 1, "Fencing is disabled");
+    cluster.until("lockstep status | tr -s '\\n ' ' ' | grep 'if the lost machine is really off'");
+
+    cluster.ok("lockstep resource delete power --force --wait");
+    cluster.ends("lockstep status --check", 0, "All is well");
+    let told =
+        cluster.ok("lockstep option unset fencing-enabled --force 2>&1; lockstep status || true");
+    assert!(
+        told.contains("lockstep fence create") && !told.contains("fencing-enabled=false"),
+        "{told}"
+    );
+}

@@ -18,8 +18,8 @@ use crate::edit;
 use crate::support::{self, Missing};
 
 /// The error about a missing fence device.
-pub const LACKS_FENCING: &str = "nothing will start: there is no fence device (add one with `lockstep fence create`, \
-                             or accept the risk: `lockstep option set fencing-enabled=false`)";
+pub const LACKS_FENCING: &str =
+    "nothing will start: there is no fence device (add one with `lockstep fence create`)";
 
 /// A configuration for which the engine can plan.
 #[derive(Clone, Debug)]

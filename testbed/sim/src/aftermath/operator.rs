@@ -191,6 +191,10 @@ impl World {
                 let value = Some(value.to_owned());
                 self.submit_soon(Command::SetAttribute { node, name, value, lifetime });
             }
+            // This operator has no device to add, and accepts the risk instead.
+            ["lockstep", "fence", "create", "--help"] => {
+                self.edit(at, |cib| option::set(cib, "fencing-enabled", "false"))
+            }
             ["lockstep", "option", "unset", name] => self.edit(at, |cib| option::unset(cib, name)),
             ["lockstep", "option", "set", setting] => self.edit(at, |cib| {
                 setting.split_once('=').map(|(name, value)| option::set(cib, name, value))

@@ -26,6 +26,9 @@ use crate::api::types::{Drill, DrillStep, OutagePhase};
 /// Upper bound on the plans after one fault. Some configurations repeat a failed start for ever.
 const MAX_PLANS: usize = 50;
 
+/// The assumption about a lost machine in a cluster that does not use its fence devices.
+const REALLY_OFF: &str = "the lost machine is really off (fencing is disabled)";
+
 /// A drill under way.
 pub(super) struct Play<'b> {
     baseline: &'b Baseline,
@@ -127,6 +130,10 @@ impl<'b> Play<'b> {
     fn strike(&mut self, fault: &Fault) -> u64 {
         match fault {
             Fault::MachineDies { node } => {
+                let observed = &self.baseline.observed;
+                if observed.state.have_fencing && !observed.config.options.fencing_enabled {
+                    self.assumptions.insert(REALLY_OFF.to_owned());
+                }
                 self.switch_off(node);
                 self.sandbox.lose(node);
                 return self

@@ -183,10 +183,8 @@ pub(super) fn add_fencing(seen: &Seen<'_>, overview: &mut Overview) {
         ""
     };
     let problem = Problem::new(Severity::Error, format!("Nothing will start: {WHY}"))
-        .helped_by("lockstep option set fencing-enabled=false")
-        .advised(
-            format!("{hint}add one with `lockstep fence create`; or accept that a lost node may damage data:"),
-        );
+        .helped_by("lockstep fence create --help")
+        .advised(format!("{hint}add one. This shows how:"));
     let affects = waiting.iter().cloned().collect();
     overview.problems.push(Problem { affects, ..problem });
     overview.down.extend(waiting.into_iter().map(|name| (name, WHY.to_owned())));
@@ -226,15 +224,21 @@ fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
             found.push(problem.helped_by(format!("lockstep option unset {name}")));
         }
     }
-    if !options.fencing_enabled {
-        found.push(
-            Problem::new(Severity::Notice, "no node is fenced (fencing-enabled=false)")
-                .because("what a lost node writes to may be damaged")
-                .helped_by("lockstep option unset fencing-enabled")
-                .advised("once there is a fence device:"),
-        );
-    }
+    found.extend((!options.fencing_enabled).then(|| disabled_fencing(seen)));
     found
+}
+
+/// An operator without a fence device has chosen the risk. Beside a device, the option was probably forgotten.
+fn disabled_fencing(seen: &Seen<'_>) -> Problem {
+    let problem = if seen.cluster.state.have_fencing {
+        Problem::new(Severity::Warning, "Fencing is disabled, although it is set up")
+    } else {
+        Problem::new(Severity::Notice, "no node is fenced (fencing-enabled=false)")
+            .advised("once there is a fence device:")
+    };
+    problem
+        .because("what a lost node writes to may be damaged")
+        .helped_by("lockstep option unset fencing-enabled")
 }
 
 /// Constraints that `move` and `ban` left.

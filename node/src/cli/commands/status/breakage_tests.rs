@@ -263,7 +263,7 @@ fn the_first_line_names_what_is_wrong() {
         Breakage {
             what: "no fence device",
             first_line: "Nothing will start: there is no fence device",
-            says: &["lockstep fence create", "lockstep option set fencing-enabled=false"],
+            says: &["lockstep fence create --help"],
             ..Breakage::default()
         },
         Breakage {
