@@ -7,6 +7,7 @@
 mod admission;
 mod capacity;
 mod clones;
+mod environment;
 pub mod fence_devices;
 mod outlook;
 mod requested;

@@ -276,3 +276,14 @@ fn an_equal_change_makes_no_version_whichever_tool_sends_it() {
     cluster.prints(&format!("lockstep config show {version}"), "interval=\"2s\"");
     cluster.ends("lockstep config diff a.xml --words", 1, "to a.xml:\ndb: monitor every 3 s → 2 s");
 }
+
+#[test]
+fn a_parameter_that_no_agent_can_get_is_refused() {
+    let cluster = TestCluster::shop();
+    let manifest =
+        "[resources.big]\nagent = 'ocf:lockstep:Dummy'\nparameters.fail.file = 'wrong'\n";
+    std::fs::write(cluster.path("big.toml"), manifest).unwrap();
+    std::fs::write(cluster.path("wrong"), "x".repeat(140_000)).unwrap();
+    cluster.ends("lockstep config apply big.toml", 78, "an agent gets at most 131072");
+    cluster.omits("lockstep resource list", "big");
+}

@@ -11,7 +11,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
 use super::values::wrong_values;
-use super::{FAILED, fence_devices};
+use super::{FAILED, environment, fence_devices};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
@@ -141,6 +141,7 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
     });
     let in_health = guarded(|| findings_in_health(&configured, now)).unwrap_or_default();
     let mut notes: Vec<Note> = Vec::new();
+    let found = found.into_iter().chain(environment::errors(&cib));
     for note in upgraded.chain(found).chain(undone).chain(misread).chain(in_health) {
         if !notes.contains(&note) {
             notes.push(note);
