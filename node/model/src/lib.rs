@@ -7,6 +7,7 @@
 pub mod acl;
 pub mod checks;
 pub mod cluster;
+pub mod command_line;
 pub mod controller;
 pub mod edit;
 pub mod executor;

@@ -24,6 +24,7 @@ pub use self::retirement::Retirement;
 pub use self::step::{Hold, NodeState, Setting, Step, is_plain_stop};
 use crate::cluster::command::Cleanup;
 use crate::cluster::{Refusal, status, view};
+use crate::command_line::CommandLine;
 use crate::edit::hold::{self, Purpose};
 use crate::edit::{self, constrain, meta};
 
@@ -86,7 +87,7 @@ pub enum Impossible {
     NoNode(String),
     #[error("cannot restart {resource}: it is not running {}", node.as_ref().map_or("anywhere".into(), |node| format!("on {node}")))]
     NotRunning { resource: String, node: Option<String> },
-    #[error("cannot restart {0}: it is disabled; to start it: lockstep resource enable {0}")]
+    #[error("cannot restart {0}: it is disabled; to start it: {enable}", enable = CommandLine::new("lockstep resource enable").arg(.0))]
     Disabled(String),
     #[error("cannot restart {0}: it is not managed")]
     Unmanaged(String),

@@ -39,6 +39,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Decided, Severity};
 use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::command_line::CommandLine;
 
 use crate::api::types::{TroubleText, severity_text};
 
@@ -145,8 +146,8 @@ impl Problem {
     }
 
     /// Adds a command that solves it, exactly as it is to be typed.
-    pub fn helped_by(mut self, command: impl Into<String>) -> Self {
-        self.command = Some(command.into());
+    pub fn helped_by(mut self, command: impl Into<CommandLine>) -> Self {
+        self.command = Some(command.into().to_string());
         self.with_help()
     }
 

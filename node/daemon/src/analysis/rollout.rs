@@ -7,6 +7,7 @@ use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::command::{Lifetime, RolloutStep};
 use lockstep_model::cluster::rollout::{Rollout, Stage};
 use lockstep_model::cluster::{attributes, status, view};
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Step};
 
@@ -113,7 +114,8 @@ impl Situation<'_> {
             (Some(other), _) => Some(format!("the controller of {other} is not back")),
             (_, Some(drill)) if drill.survived => None,
             (_, Some(_)) => {
-                Some(format!("{node} cannot be spared: see `lockstep drill --what {node}`"))
+                let drill = CommandLine::new("lockstep drill --what").arg(node);
+                Some(format!("{node} cannot be spared: see `{drill}`"))
             }
             // Without services, there are no drills.
             _ if self.status.resources.iter().all(ResourceStatus::is_fence_device) => None,

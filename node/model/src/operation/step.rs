@@ -12,6 +12,7 @@ use super::{
 };
 use crate::cluster::command::{Cleanup, Command, Lifetime};
 use crate::cluster::sandbox;
+use crate::command_line::CommandLine;
 use crate::edit::hold::{self, Purpose};
 use crate::edit::place::{self, Placement};
 use crate::edit::{self, constrain, meta};
@@ -161,7 +162,8 @@ impl Done {
         let ids = &self.ids;
         let with = if ids.is_empty() { String::new() } else { format!(", with {}", listed(ids)) };
         let constraint = |what: String, Place { resource, until, .. }: &Place| {
-            let cleared = || format!("`lockstep resource clear {resource}`");
+            let cleared =
+                || format!("`{}`", CommandLine::new("lockstep resource clear").arg(resource));
             let until = until.map_or_else(cleared, |until| until.to_string());
             format!("{what} until {until} (constraint {})", ids.join(", "))
         };

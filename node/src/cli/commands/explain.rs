@@ -16,6 +16,7 @@ use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, Unknown, quoted};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
+use lockstep_model::command_line::CommandLine;
 
 use super::simulate;
 use crate::cli::shared::arguments::Target;
@@ -182,7 +183,7 @@ fn asked_again(problem: Problem, again: &str) -> Problem {
         Some(format!("{again}{arguments}"))
     });
     match resource {
-        Some(command) => problem.helped_by(command),
+        Some(command) => problem.helped_by(CommandLine::already_quoted(command)),
         None => problem,
     }
 }

@@ -5,6 +5,7 @@ use lockstep_daemon::api::types::MembersAnswer;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit;
 use lockstep_model::operation::{self, Impossible};
 
@@ -43,8 +44,8 @@ pub(crate) fn refusal(cib: &Document, why: Impossible) -> Failure {
             Failure::new(Exit::Usage, why)
         }
         Impossible::NowhereToGo { ref resource, .. } => {
-            let hint = format!("`lockstep resource explain {resource}` says why.");
-            Failure::new(Exit::Error, format!("{why}\n{hint}"))
+            let explain = CommandLine::new("lockstep resource explain").arg(resource);
+            Failure::new(Exit::Error, format!("{why}\n`{explain}` says why."))
         }
         Impossible::Pinned { .. } => Failure::new(
             Exit::NotSafe,

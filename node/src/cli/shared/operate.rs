@@ -6,6 +6,7 @@ use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_base::text::listed;
 use lockstep_engine::parse::Document;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::operation::{Done, Hold, Impossible, Operation, Step, Steps};
 
 use super::confirm::Unattended;
@@ -148,9 +149,10 @@ pub(crate) fn release(live: &Live, hold: &Hold) -> Result<Changed<Vec<String>>, 
         let may_pass = failure.may_pass() || failure.exit == Exit::Exists;
         if !may_pass || clock.until_ms(RELEASE_MS).is_zero() {
             let (Failure { exit, message }, id) = (failure, &hold.resource);
+            let enable = CommandLine::new("lockstep resource enable").arg(id);
             let message = format!(
                 "{id} is KEPT STOPPED, because that could not be undone: {message}\n\
-                 `lockstep resource enable {id}` lets it run again"
+                 `{enable}` lets it run again"
             );
             return Err(Failure::new(exit, message));
         }

@@ -91,6 +91,7 @@ const BASE: Layers = &[
 
 const MODEL: Layers = &[
     ("sample", "the cases of a test's short form"),
+    ("command_line", "commands for pasting"),
     ("metadata", "the meta-data of agents"),
     ("known_agents", "what is known about common agents"),
     ("orders", "what controllers and executors say to each other"),

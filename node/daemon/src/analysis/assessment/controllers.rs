@@ -2,8 +2,8 @@
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::status::member_since;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::Outlook;
 use lockstep_model::controller::health::Survey;
 
@@ -101,7 +101,7 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
             problem.advised("wait: the cluster continues by itself once the missing machines are fenced")
         }
         (Outlook::NeedsConfirmation, [node]) => problem
-            .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
+            .helped_by(CommandLine::new("lockstep node confirm-down").arg(node))
             .advised(format!("start Lockstep on {node}, or repair the network or its fencing; or, if {node} is certainly off:")),
         (Outlook::NeedsConfirmation, nodes @ [_, ..]) => problem.helped_by("systemctl start lockstep").advised(format!(
             "if {} are certainly off, run `lockstep node confirm-down` for each of them. \
@@ -300,7 +300,7 @@ fn left_behind(node: &str, at: i64) -> Problem {
         .because("the cluster went on without it by force. With their old data, such machines can form a second cluster, and run all services twice")
         .at(node)
         .advised(format!("keep {node} off the network until its data folder is deleted. It can join as a new machine after:"))
-        .helped_by(format!("lockstep cluster remove {}", quoted(node)));
+        .helped_by(CommandLine::new("lockstep cluster remove").arg(node));
     Problem { since: Some(at), ..problem }
 }
 

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use lockstep_base::moment::Moment;
 use lockstep_consensus::log::Damage;
-use lockstep_engine::explain::quoted;
 use lockstep_model::checks::LITTLE_SPACE;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::{Controller, Exclusion, HoldUp, Overdue, Repeated, Unready, Wait};
 use serde::{Deserialize, Serialize};
 
@@ -211,7 +211,7 @@ impl Remark {
                      first one is certainly off or has rebooted:"
                 ),
             )
-            .with_command(format!("lockstep node confirm-down {}", quoted(node))),
+            .with_command(CommandLine::new("lockstep node confirm-down").arg(node)),
             Exclusion::TwoMachines => Self::warning(
                 format!("Two running machines are called {node}"),
                 "the second one gets no services",
@@ -235,8 +235,8 @@ impl Remark {
         })
     }
 
-    pub(crate) fn with_command(self, command: impl Into<String>) -> Self {
-        Self { command: Some(command.into()), ..self }
+    pub(crate) fn with_command(self, command: impl Into<CommandLine>) -> Self {
+        Self { command: Some(command.into().to_string()), ..self }
     }
 }
 

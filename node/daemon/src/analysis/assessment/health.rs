@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
 use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::status;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::health::{Disk, Path, STALL_MS, Survey};
 
 use super::{Knowledge, controllers};
@@ -177,7 +177,7 @@ fn dropping_out(known: &Knowledge, node: &str) -> Problem {
     problem
         .continued(&format!(", so it {state} until it has been steady for five minutes"))
         .advised(format!("{advice}. To use it again at once:"))
-        .helped_by(format!("lockstep node online {}", quoted(node)))
+        .helped_by(CommandLine::new("lockstep node online").arg(node))
 }
 
 fn stopped(nodes: &BTreeSet<String>) -> Option<Problem> {

@@ -3,6 +3,7 @@
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_model::cluster::versions::HOLD;
+use lockstep_model::command_line::CommandLine;
 
 use crate::analysis::problems::Problem;
 use crate::api::types::Status;
@@ -15,7 +16,7 @@ pub(super) fn held_back(status: &Status) -> Option<Problem> {
         let problem = Problem::new(Severity::Notice, format!("The level is held at {level}"))
             .because("newer features stay off, and an upgrade can be taken back")
             .advised("to finish an upgrade, for good:")
-            .helped_by(format!("lockstep option set {HOLD}=false"));
+            .helped_by(CommandLine::new("lockstep option set").arg(format!("{HOLD}=false")));
         return Some(problem);
     }
     let newest = status.versions.values().copied().chain(status.controller.version).max()?;

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::cell::Cell;
 
-use lockstep_engine::explain::{Proposal, quoted};
+use lockstep_engine::explain::Proposal;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status;
+use lockstep_model::command_line::CommandLine;
 
 use super::{Assessment, Knowledge};
 use crate::analysis::problems::{Problem, as_advice};
@@ -46,11 +47,11 @@ impl Knowledge {
 
 fn proved(problem: Problem, resource: &str, proof: &Proof) -> Problem {
     let is_shown = |one: &Proposal| problem.command == Some(one.measure.command());
-    let explain = format!("lockstep explain -L {}", quoted(resource));
+    let explain = CommandLine::new("lockstep explain -L").arg(resource);
     match (proof, proof.measures().first()) {
         (Proof::Alternatives(all), _) if all.iter().any(is_shown) => problem,
         (Proof::Alternatives(_), Some(first)) => {
-            problem.advised(as_advice(&first.purpose)).helped_by(first.measure.command())
+            problem.advised(as_advice(&first.purpose)).helped_by(&first.measure)
         }
         (Proof::Steps(all), Some(first)) => {
             let advice = format!(
@@ -58,7 +59,7 @@ fn proved(problem: Problem, resource: &str, proof: &Proof) -> Problem {
                 all.len(),
                 as_advice(&first.purpose)
             );
-            problem.advised(advice).helped_by(first.measure.command())
+            problem.advised(advice).helped_by(&first.measure)
         }
         (Proof::NothingHelps, _) => {
             problem.advised("no single command helps. This shows all causes:").helped_by(explain)

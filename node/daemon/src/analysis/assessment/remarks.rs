@@ -1,6 +1,7 @@
 //! Turns the controllers' remarks about their files into problems.
 
 use lockstep_engine::Severity;
+use lockstep_model::command_line::CommandLine;
 
 use super::{OwnFacts, Remark, Weight};
 use crate::analysis::problems::Problem;
@@ -31,7 +32,7 @@ fn problem(remark: &Remark, mut nodes: Vec<&str>) -> Problem {
         .advised(&remark.advice);
     let problem = nodes.into_iter().fold(problem, Problem::at);
     match &remark.command {
-        Some(command) => problem.helped_by(command),
+        Some(command) => problem.helped_by(CommandLine::already_quoted(command.clone())),
         None => problem,
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::{HoldUp, Overdue, Unready};
 
 use super::{Knowledge, OwnFacts, Placement, Voters};
@@ -79,7 +79,7 @@ pub(super) fn held_back(
             .of(name)
             .at(node)
             .advised(format!("let the cluster reach and manage {node}, or fence that node. Then:"))
-            .helped_by(format!("lockstep resource refresh {}", quoted(name)));
+            .helped_by(CommandLine::new("lockstep resource refresh").arg(name));
         Problem { affects: vec![name.clone()], ..problem }
     });
     problems.collect()
@@ -177,7 +177,7 @@ fn postponed_fencing(node: &str, left_s: Option<u64>, voters: &Voters) -> Proble
         .because(&format!("without the vote of {node}, the cluster would lose its quorum and stop. No service starts meanwhile"))
         .at(node)
         .advised(format!("start Lockstep on {missing}; or, to accept that all services stop until {node} is back:"))
-        .helped_by(format!("lockstep node fence {}", quoted(node)))
+        .helped_by(CommandLine::new("lockstep node fence").arg(node))
 }
 
 fn unready_node(node: &str, why: Unready, starting: &[String]) -> Problem {
@@ -211,7 +211,7 @@ fn unfinished_migration(resource: &str, node: &str) -> Problem {
         .because(&format!("{node} was fenced during a migration of {resource}. That migration may go on: a node without its storage can still send, and a rebooted one can receive"))
         .at(node)
         .advised(format!("reboot {node} with Lockstep; or switch it off, and confirm that:"))
-        .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
+        .helped_by(CommandLine::new("lockstep node confirm-down").arg(node))
 }
 
 #[cfg(test)]

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lockstep_engine::config::PlacementStrategy;
-use lockstep_engine::explain::quoted;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::rearrange::{Goal, Migration, rearrange};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Severity, constraint};
 use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::status;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::fencing::NO_OPERATOR;
 use lockstep_model::edit;
 
@@ -169,7 +169,7 @@ fn problems(
     let described = |problem: Problem, drill: &Drill| {
         let problem = problem
             .because(&drill.warning(drill.unexpected_losses()).unwrap_or_default())
-            .helped_by(format!("lockstep drill --what {}", quoted(&drill.what)));
+            .helped_by(CommandLine::new("lockstep drill --what").arg(&drill.what));
         match onset(drill) {
             Some(Onset { at, change }) => Problem {
                 since: Some(at),

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use lockstep_engine::Cluster;
 use lockstep_engine::config::PlacementStrategy;
-use lockstep_engine::explain::{Ban, Explainer, Remedy, Why, quoted};
+use lockstep_engine::explain::{Ban, Explainer, Remedy, Why};
 use lockstep_engine::id::ResourceId;
 use lockstep_engine::rearrange::Migration;
 use lockstep_model::checks::is_libvirt;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::orders::AgentName;
 
 use super::{Problem, Seen, as_advice, listed};
@@ -25,7 +26,7 @@ pub fn remedies(cluster: &Cluster, explainer: &Explainer<'_>, id: ResourceId) ->
     let moves = explainer.room_for(id).into_iter().flat_map(|migrations| {
         let each = migrations.iter();
         let each = each.map(|it| {
-            format!("lockstep resource move {} {}", quoted(&it.resource), quoted(&it.to))
+            CommandLine::new("lockstep resource move").arg(&it.resource).arg(&it.to).to_string()
         });
         let purpose = format!("To make room by migrating {}", migrations_text(migrations));
         [
@@ -51,7 +52,12 @@ pub(super) fn is_lacking(seen: &Seen<'_>, name: &str) -> bool {
 pub(super) fn helped(seen: &Seen<'_>, name: &str, problem: &Problem) -> Option<Problem> {
     let id = seen.explainer.find_resource(name).ok()?;
     if let Some(Remedy { purpose, command }) = unknown_need(seen.cluster, id) {
-        return Some(problem.clone().advised(as_advice(&purpose)).helped_by(command));
+        return Some(
+            problem
+                .clone()
+                .advised(as_advice(&purpose))
+                .helped_by(CommandLine::already_quoted(command)),
+        );
     }
     let migrations = migrations_text(seen.explainer.room_for(id)?);
     let problem =
@@ -77,17 +83,13 @@ fn unknown_need(cluster: &Cluster, id: ResourceId) -> Option<Remedy> {
     let agent = AgentName { class: agent.class.clone(), provider: None, kind: agent.agent.clone() };
     // That agent would write the need again with its next monitor.
     let is_written = is_libvirt(&agent) && ["cpu", "hv_memory", "host_memory"].contains(&&**name);
-    let parameter =
-        if is_written { format!(" autoset_utilization_{name}=false") } else { String::new() };
-    let need = format!("{name}=");
+    let parameter = is_written.then(|| format!("autoset_utilization_{name}=false"));
+    let update = CommandLine::new("lockstep resource update").arg(&part.config_id);
+    let update = parameter.into_iter().fold(update, CommandLine::arg);
     Some(Remedy {
         purpose: format!(
             "Give the nodes some with `lockstep node capacity`; or, to run it without {name}"
         ),
-        command: format!(
-            "lockstep resource update {}{parameter} --needs {}",
-            quoted(&part.config_id),
-            quoted(&need)
-        ),
+        command: update.arg("--needs").arg(format!("{name}=")).to_string(),
     })
 }

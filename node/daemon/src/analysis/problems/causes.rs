@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
+use lockstep_model::command_line::CommandLine;
 
 use super::down::{self, Cause, CauseKind, Down, How, Reason};
 use super::drbd::Guard;
@@ -161,16 +162,18 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
             let problem = problem.because(&one.text());
             match (ids.next(), constraints.len()) {
                 (None, _) => undone(seen, name, problem),
-                (Some(only), 1) => problem.helped_by(format!("lockstep constraint delete {only}")),
+                (Some(only), 1) => {
+                    problem.helped_by(CommandLine::new("lockstep constraint delete").arg(only))
+                }
                 (Some(first), _) => problem
-                    .helped_by(format!("lockstep constraint delete {first}"))
+                    .helped_by(CommandLine::new("lockstep constraint delete").arg(first))
                     .advised(format!("delete one of {}, for example:", constraints_of(one))),
             }
         }
         Cause::Needs { resource, dependence } => match disabled(seen, resource) {
             Some(disabled) => problem
                 .because(&format!("{dependence}, which is disabled"))
-                .helped_by(format!("lockstep resource enable {disabled}")),
+                .helped_by(CommandLine::new("lockstep resource enable").arg(disabled)),
             None => problem
                 .because(&format!("{dependence}, which does not run"))
                 .helped_by(explains(resource)),
@@ -183,13 +186,13 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
             let has = |kind| reasons.iter().any(|reason| reason.kind == kind);
             if has(CauseKind::Failure) {
                 problem
-                    .helped_by(format!("lockstep resource cleanup {name}"))
-                    .advised(format!("see `lockstep resource log {name}`, fix the cause, then:"))
+                    .helped_by(CommandLine::new("lockstep resource cleanup").arg(name))
+                    .advised(format!("see `{}`, fix the cause, then:", log_of(name)))
             } else if has(CauseKind::Ban) {
-                problem.helped_by(format!("lockstep resource clear {name}"))
+                problem.helped_by(CommandLine::new("lockstep resource clear").arg(name))
             } else if has(CauseKind::NoScore) {
                 problem
-                    .helped_by(format!("lockstep resource refresh {name}"))
+                    .helped_by(CommandLine::new("lockstep resource refresh").arg(name))
                     .advised("if the data is ready, restart the resource, or first let the agent look again:")
             } else {
                 undone(seen, name, problem)
@@ -198,8 +201,13 @@ fn described(seen: &Seen<'_>, down: &Down) -> Problem {
     }
 }
 
-fn explains(name: &str) -> String {
-    format!("lockstep explain -L {name}")
+/// The command that shows the failures of a resource.
+pub(super) fn log_of(name: &str) -> CommandLine {
+    CommandLine::new("lockstep resource log").arg(name)
+}
+
+fn explains(name: &str) -> CommandLine {
+    CommandLine::new("lockstep explain -L").arg(name)
 }
 
 /// Adds the command that undoes the cause; or if there is none, the one that explains it in full.
@@ -208,7 +216,7 @@ pub(super) fn undone(seen: &Seen<'_>, name: &str, problem: Problem) -> Problem {
     let remedies = found.map(|id| seen.explainer.resource(id, None).remedies);
     match remedies.into_iter().flatten().find(|remedy| remedy.command != EDIT) {
         Some(Remedy { purpose, command }) => {
-            problem.helped_by(command).advised(as_advice(&purpose))
+            problem.helped_by(CommandLine::already_quoted(command)).advised(as_advice(&purpose))
         }
         None => problem.helped_by(explains(name)),
     }

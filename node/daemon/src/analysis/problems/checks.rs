@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::checks::{self, Finding, OtherManager, Subject, Verdict, Wrapper};
 use lockstep_model::cluster::{base_name, status};
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit;
 
 use super::{Overview, Past, Problem, Seen, guests, listed};
@@ -74,7 +74,7 @@ fn defect(
                 .because(&format!("{unit} is enabled, so it runs twice after a reboot"))
                 .of(base_name(resource))
                 .advised(format!("on {on}:"))
-                .helped_by(format!("systemctl disable {}", quoted(unit)))
+                .helped_by(CommandLine::new("systemctl disable").arg(unit))
         }
         (Subject::Service { resource }, Verdict::Outlives { scope }) => {
             let id = base_name(resource);
@@ -82,7 +82,7 @@ fn defect(
                 .because("they may hold its ports or its files. With lockstep-kill=true, the cluster kills them")
                 .of(id)
                 .advised(format!("`systemctl status {scope}` lists them. To end them, on {on}:"))
-                .helped_by(format!("systemctl stop {}", quoted(scope)))
+                .helped_by(CommandLine::new("systemctl stop").arg(scope))
         }
         (Subject::Service { resource }, Verdict::WarmsUp { why }) => {
             let id = base_name(resource);
@@ -120,10 +120,12 @@ fn defect(
                 .because("its agent takes notifications, and notify is not set")
                 .of(id)
                 .advised("set it to true; or to false, if the agent does not need them:")
-                .helped_by(format!(
-                    "lockstep resource update {} --option notify=true",
-                    quoted(&clone)
-                ))
+                .helped_by(
+                    CommandLine::new("lockstep resource update")
+                        .arg(&clone)
+                        .arg("--option")
+                        .arg("notify=true"),
+                )
         }
         (Subject::Device { device, target }, Verdict::Fails { why, .. }) => {
             let problem = warning(format!("{device} would not fence {target} from {on}"));
@@ -163,7 +165,7 @@ fn link_down(id: &str, on: &str, link: &str) -> Problem {
         .because(&format!("its link {link} is down, and its monitor does not notice that"))
         .of(id)
         .advised(format!("bring {link} up on {on}, or move {id} away:"))
-        .helped_by(format!("lockstep resource move {}", quoted(id)))
+        .helped_by(CommandLine::new("lockstep resource move").arg(id))
 }
 
 fn wraps(id: &str, on: &str, wrapper: &Wrapper) -> Problem {
@@ -244,6 +246,6 @@ pub(crate) fn little_space(node: &str, folder: &str, bytes: u64) -> Problem {
     Problem::new(Severity::Warning, format!("The disk of {node} is nearly full"))
         .because(&format!("{} MiB are left for {folder}", bytes >> 20))
         .at(node)
-        .helped_by(format!("df -h {}", quoted(folder)))
+        .helped_by(CommandLine::new("df -h").arg(folder))
         .advised(format!("free some space on {node}. This shows the file system:"))
 }

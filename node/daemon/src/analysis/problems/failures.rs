@@ -8,7 +8,9 @@ use lockstep_engine::explain::Failure;
 use lockstep_engine::id::ResourceId;
 use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
 use lockstep_model::cluster::{attributes, base_name, failures, status};
+use lockstep_model::command_line::CommandLine;
 
+use super::causes::log_of;
 use super::primaries::Vacancy;
 use super::{Overview, Past, Problem, Seen, causes, down, failed, listed};
 
@@ -129,8 +131,11 @@ fn described(
     let problem = if is_frozen && !blocked {
         causes::undone(seen, name, problem.of(name))
     } else {
-        let advice = format!("see `lockstep resource log {name}`, fix the cause{then}:");
-        problem.of(name).helped_by(format!("lockstep resource cleanup {name}")).advised(advice)
+        let advice = format!("see `{}`, fix the cause{then}:", log_of(name));
+        problem
+            .of(name)
+            .helped_by(CommandLine::new("lockstep resource cleanup").arg(name))
+            .advised(advice)
     };
     Problem { nodes, affects, since, latest: latest.at, ..problem }
 }

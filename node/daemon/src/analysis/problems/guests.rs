@@ -1,9 +1,9 @@
 //! What hosts report about their hypervisors and guests.
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::checks::{Subject, Verdict};
 use lockstep_model::cluster::base_name;
+use lockstep_model::command_line::CommandLine;
 
 use super::{Problem, duration};
 
@@ -63,7 +63,7 @@ fn of_guest(guest: &str, verdict: &Verdict, host: &str, now: i64) -> Option<Prob
             Problem::new(Severity::Notice, format!("{guest} is migrating from {host} to {to}"))
                 .because(&progress)
                 .advised(format!("to keep it on {host}:"))
-                .helped_by(format!("lockstep resource cancel-migration {}", quoted(guest)))
+                .helped_by(CommandLine::new("lockstep resource cancel-migration").arg(guest))
         }
         _ => return None,
     })

@@ -4,11 +4,12 @@
 mod tests;
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::status;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::Repeated;
 
+use super::causes::log_of;
 use super::past::FencingLoop;
 use super::{Past, Problem, Seen, failed};
 
@@ -35,7 +36,7 @@ pub(super) fn fenced_repeatedly(seen: &Seen<'_>, node: &str, past: &Past) -> Opt
         None => String::new(),
     };
     let fenced = format!("was fenced {count} times in {}", duration(latest_at - first_at));
-    let cleanup = format!("lockstep resource cleanup --node {}", quoted(node));
+    let cleanup = CommandLine::new("lockstep resource cleanup --node").arg(node);
     let problem = if is_held {
         Problem::new(Severity::Error, format!("{node} is held out of the cluster"))
             .because(&format!("it {fenced}{why}"))
@@ -61,8 +62,8 @@ pub(crate) fn repeated(action: &Repeated) -> Problem {
         .because(&format!("{count} attempts{result}; the next follows a pause of {pause_s} s"))
         .of(resource)
         .at(node)
-        .helped_by(format!("lockstep resource cleanup {resource}"))
-        .advised(format!("see `lockstep resource log {resource}`, fix the cause, then:"))
+        .helped_by(CommandLine::new("lockstep resource cleanup").arg(resource))
+        .advised(format!("see `{}`, fix the cause, then:", log_of(resource)))
 }
 
 /// A length of time in its largest unit.

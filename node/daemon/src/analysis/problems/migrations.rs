@@ -1,10 +1,11 @@
 //! Migrations that have failed, and those that the cluster has not carried out itself.
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_engine::state::{NodeState, State};
 use lockstep_model::cluster::migrations::marks::{self, Found, Mark, Stay};
+use lockstep_model::command_line::CommandLine;
 
+use super::causes::log_of;
 use super::{Overview, Past, Problem, Seen};
 
 /// A mark is only removed with the next plan, so its resource may have left its node.
@@ -30,7 +31,7 @@ fn may_have_arrived(resource: &str, node: &str) -> Problem {
         .of(resource)
         .at(node)
         .advised(format!("start Lockstep on {node}; or switch it off, and confirm that:"))
-        .helped_by(format!("lockstep node confirm-down {}", quoted(node)))
+        .helped_by(CommandLine::new("lockstep node confirm-down").arg(node))
 }
 
 fn node_of<'s, T>(state: &'s State, mark: &Mark<T>) -> Option<&'s NodeState> {
@@ -52,8 +53,7 @@ fn stayed(state: &State, mark: Mark<Stay>) -> Option<Problem> {
     if is_standby {
         problem = problem.continued(&format!("; so {node} is not emptied any further"));
     }
-    let advice =
-        format!("see `lockstep resource log {resource}`, and fix the cause. To try again:");
+    let advice = format!("see `{}`, and fix the cause. To try again:", log_of(&resource));
     let problem = Problem { latest: Some(at), ..problem }.of(&resource).at(&node);
     (stays || is_standby).then(|| problem.advised(advice).helped_by(cleanup(&resource)))
 }
@@ -68,6 +68,6 @@ fn found(Mark { node, resource, details }: Mark<Found>) -> Problem {
         .helped_by(cleanup(&resource))
 }
 
-fn cleanup(resource: &str) -> String {
-    format!("lockstep resource cleanup {}", quoted(resource))
+fn cleanup(resource: &str) -> CommandLine {
+    CommandLine::new("lockstep resource cleanup").arg(resource)
 }

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::config::{NodeKind, Role};
-use lockstep_engine::explain::{NodeExplanation, NodeFact, Why, quoted};
+use lockstep_engine::explain::{NodeExplanation, NodeFact, Why};
 use lockstep_model::cluster::fencing::cause::FencingCause;
 use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::view::left_behind;
 use lockstep_model::cluster::{attributes, status};
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit::is_true;
 
 use super::{Overview, Past, Problem, Seen, failed, failures, loops};
@@ -71,7 +72,7 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
             Problem::new(Severity::Warning, format!("{name} was removed, and cannot come back"))
                 .because("the configuration lists it again")
                 .advised("let a machine join under that name; or take it off the list:")
-                .helped_by(format!("lockstep cluster remove {}", quoted(name))),
+                .helped_by(CommandLine::new("lockstep cluster remove").arg(name)),
         );
     }
     // A node that is away does not return by the end of its standby.
@@ -84,17 +85,16 @@ fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem
         let problem = absent(seen, name, past);
         return Some(states.fold(problem, |problem, (_, state)| problem.continued(state)));
     }
-    let word = quoted(name);
     facts().find_map(|fact| match fact {
         NodeFact::StandbyAfter { .. } => Some(
             Problem::new(Severity::Warning, format!("{name} runs nothing"))
                 .because("a service failed there (on-fail=standby)")
-                .helped_by(format!("lockstep resource cleanup --node {word}"))
+                .helped_by(CommandLine::new("lockstep resource cleanup --node").arg(name))
                 .advised("fix the cause, then:"),
         ),
         NodeFact::Standby if !unsteady::is_emptied(seen.cib, name) => Some(
             Problem::new(Severity::Notice, format!("{name} is in standby"))
-                .helped_by(format!("lockstep node online {word}")),
+                .helped_by(CommandLine::new("lockstep node online").arg(name)),
         ),
         NodeFact::Maintenance => Some(in_maintenance(seen, name)),
         NodeFact::NeverSeen if is_member => Some(
@@ -114,13 +114,13 @@ fn stranded_guest(seen: &Seen<'_>, name: &str) -> Option<Problem> {
     if !state.resource_states[connection].failed || state.resource_states[machine].managed {
         return None;
     }
-    let (machine, word) = (&state.resources[machine].config_id, quoted(name));
+    let machine = &state.resources[machine].config_id;
     let (affects, cause) = (served_only_by(seen, name), format!("{name} is not recovered"));
     let severity = if affects.is_empty() { Severity::Warning } else { Severity::Error };
     let problem = Problem::new(severity, &cause)
         .because(&format!("its connection has failed, and the cluster may not restart {machine}"))
         .advised(format!("let the cluster manage {machine}; or bring {name} back, and then:"))
-        .helped_by(format!("lockstep resource cleanup {word}"));
+        .helped_by(CommandLine::new("lockstep resource cleanup").arg(name));
     Some(Problem { affects, cause: Some(cause), ..problem })
 }
 
@@ -128,7 +128,7 @@ fn stranded_guest(seen: &Seen<'_>, name: &str) -> Option<Problem> {
 fn in_maintenance(seen: &Seen<'_>, name: &str) -> Problem {
     const EFFECT: &str = "nothing is started, stopped or watched there";
     let problem = |severity| Problem::new(severity, format!("{name} is in maintenance"));
-    let ready = |node: &str| format!("lockstep node ready {}", quoted(node));
+    let ready = |node: &str| CommandLine::new("lockstep node ready").arg(node);
     let state = &seen.cluster.state;
     let node = state.nodes.iter().find(|node| node.name == name);
     let is_asked_for = attributes::permanent(seen.cib, name, "maintenance").is_some_and(is_true);
@@ -214,7 +214,7 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
         if let Some(left) = left.as_ref().filter(|_| past.failed_fencing(name).is_some()) {
             return Problem::new(Severity::Warning, format!("{name} is offline"))
                 .continued(left)
-                .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
+                .helped_by(CommandLine::new("lockstep node confirm-down").arg(name))
                 .advised(format!("start Lockstep there; or, if {name} is certainly off:"));
         }
         // Nothing would notice the end of those services. The maintenance mode has a warning of its own.
@@ -222,7 +222,7 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
         let severity = if is_blind { Severity::Warning } else { Severity::Notice };
         let problem = Problem::new(severity, format!("{name} is shut down"))
             .continued(left.as_deref().unwrap_or_default());
-        let confirmation = format!("lockstep node confirm-down {}", quoted(name));
+        let confirmation = CommandLine::new("lockstep node confirm-down").arg(name);
         if past.removed.contains(name) {
             return problem
                 .helped_by(confirmation)
@@ -316,7 +316,7 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
     };
     let problem = problem
         .because(&text)
-        .helped_by(format!("lockstep node confirm-down {}", quoted(name)))
+        .helped_by(CommandLine::new("lockstep node confirm-down").arg(name))
         .advised(format!("{repair}; or start Lockstep there, or repair the network; or, if {name} is certainly off:"));
     let problem = Problem { latest: failed.map(|failed| failed.at), ..problem };
     if is_member {
@@ -328,7 +328,7 @@ fn unfenced(seen: &Seen<'_>, node: &NodeExplanation, reason: &str, past: &Past) 
         // No other problem names the failures on such a node.
         failed.retain(|resource| failures::running(seen, resource).is_empty());
         return Problem { affects: failed.into_iter().collect(), ..problem }
-            .helped_by(format!("lockstep resource cleanup --node {}", quoted(name)))
+            .helped_by(CommandLine::new("lockstep resource cleanup --node").arg(name))
             .advised(format!("{repair}; or fix the failure on {name}, and then:"));
     }
     let cause = Some(format!("{name} is not fenced"));

@@ -11,6 +11,7 @@ use lockstep_engine::{Severity, places};
 use lockstep_model::cluster::fencing::self_fencing::configured_wait_ms;
 use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::left_behind;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit::place::Placed;
 use lockstep_model::edit::{self, constrain};
 
@@ -40,16 +41,22 @@ fn problems(seen: &Seen<'_>) -> Vec<Problem> {
         let option = |name| own_or_default(seen.cib, element, name);
         if option("target-role").and_then(Role::parse) == Some(Role::Stopped) {
             found.push(
-                notice(format!("{id} is disabled"), format!("lockstep resource enable {id}"))
-                    .of(id),
+                notice(
+                    format!("{id} is disabled"),
+                    CommandLine::new("lockstep resource enable").arg(id),
+                )
+                .of(id),
             );
         }
         if option("is-managed").is_some_and(|text| !edit::is_true(text)) {
-            let help = format!("lockstep resource manage {id}");
+            let help = CommandLine::new("lockstep resource manage").arg(id);
             found.push(left_alone(seen, id, "is not managed").helped_by(help));
         }
         if option("maintenance").is_some_and(edit::is_true) {
-            let help = format!("lockstep resource update {id} --option maintenance=false");
+            let help = CommandLine::new("lockstep resource update")
+                .arg(id)
+                .arg("--option")
+                .arg("maintenance=false");
             found.push(left_alone(seen, id, "is in maintenance").helped_by(help));
         }
     }
@@ -159,7 +166,7 @@ fn failed_everywhere(seen: &Seen<'_>, among: impl Iterator<Item = ResourceId>) -
     names.filter(|name| failures::running(seen, name).is_empty()).collect()
 }
 
-fn notice(text: String, help: String) -> Problem {
+fn notice(text: String, help: CommandLine) -> Problem {
     Problem::new(Severity::Notice, text).helped_by(help)
 }
 
@@ -221,7 +228,7 @@ fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
             if name == "maintenance-mode" {
                 problem = warn_of_fencing(seen, problem, all());
             }
-            found.push(problem.helped_by(format!("lockstep option unset {name}")));
+            found.push(problem.helped_by(CommandLine::new("lockstep option unset").arg(name)));
         }
     }
     found.extend((!options.fencing_enabled).then(|| disabled_fencing(seen)));
@@ -250,7 +257,7 @@ fn moves(seen: &Seen<'_>) -> Vec<Problem> {
             Placed { until: Some(_), .. } => format!("{resource} was moved, and prefers {place}"),
             _ => format!("{resource} was moved, and prefers {place} until that is cleared"),
         };
-        notice(text, format!("lockstep resource clear {resource}")).of(resource)
+        notice(text, CommandLine::new("lockstep resource clear").arg(resource)).of(resource)
     });
     left.collect()
 }

@@ -4,6 +4,7 @@ use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::policy::Engine;
 
 use super::past::FailedPlans;
@@ -88,7 +89,7 @@ pub(super) fn without_plan(problem: Problem, resource: &str, task: &str) -> Prob
     problem
         .because(&format!("the cluster is idle, although a {task} is due"))
         .advised("this is a bug, so keep a `lockstep report`. To get a new plan:")
-        .helped_by(format!("lockstep resource refresh {resource}"))
+        .helped_by(CommandLine::new("lockstep resource refresh").arg(resource))
 }
 
 /// The problem of plans that are abandoned for the same failure again and again.

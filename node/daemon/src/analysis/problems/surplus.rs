@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::Severity;
 use lockstep_engine::config::{Role, Variant};
-use lockstep_engine::explain::quoted;
 use lockstep_engine::id::ResourceId;
 use lockstep_model::cluster::migrations::duplicates;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::edit;
 
 use super::{Overview, Problem, Seen, down, listed};
@@ -43,7 +43,7 @@ fn too_many_primaries(seen: &Seen<'_>, id: ResourceId) -> Option<Problem> {
         .because("it is unmanaged there, so the cluster demotes none of them")
         .of(id)
         .advised("demote the surplus instances by hand, and check the data. Then:")
-        .helped_by(format!("lockstep resource refresh {}", quoted(id)));
+        .helped_by(CommandLine::new("lockstep resource refresh").arg(id));
     Some(Problem { nodes, ..problem })
 }
 
@@ -67,7 +67,7 @@ fn deleted(seen: &Seen<'_>) -> impl Iterator<Item = Problem> {
         let problem = Problem::new(Severity::Warning, text)
             .because("the cluster may not stop it, so another resource for the same service would run beside it")
             .advised("this shows what prevents the stop:")
-            .helped_by(format!("lockstep explain -L {}", quoted(id)));
+            .helped_by(CommandLine::new("lockstep explain -L").arg(id));
         Problem { nodes, ..problem }
     })
 }
@@ -88,7 +88,7 @@ fn running_twice<'a>(seen: &'a Seen<'_>) -> impl Iterator<Item = Problem> + 'a {
                 .because("it is unmanaged, so the cluster stops none of them")
                 .of(id)
                 .advised("stop it by hand on all nodes but one. Then:")
-                .helped_by(format!("lockstep resource refresh {}", quoted(id)));
+                .helped_by(CommandLine::new("lockstep resource refresh").arg(id));
             Problem { nodes, ..problem }
         })
     })
@@ -101,5 +101,5 @@ fn ran_twice(found: duplicates::Duplicate<'_>) -> Problem {
         .of(resource)
         .at(node)
         .advised(format!("check its data, and keep it from starting at boot on {node}. Then:"))
-        .helped_by(format!("lockstep resource cleanup {}", quoted(resource)))
+        .helped_by(CommandLine::new("lockstep resource cleanup").arg(resource))
 }

@@ -708,3 +708,40 @@ fn a_device_that_would_leave_a_supply_on_is_a_problem() {
                     → write NODE:PLUG,PLUG without blanks";
     assert_eq!(Told { device: &device, ..Told::default() }.lines(&[]), [expected]);
 }
+
+#[test]
+fn advice_quotes_a_name_that_a_shell_would_obey() {
+    const NAME: &str = "a;id";
+    let with = |name, value| {
+        WEB.replace(
+            "/>",
+            &format!(
+                "><meta_attributes id='m'>{}</meta_attributes></primitive>",
+                pair(name, value)
+            ),
+        )
+    };
+    let ban = |node| {
+        format!(
+            "<rsc_location id='cli-ban-web-on-{node}' rsc='web' node='{node}' score='-INFINITY'/>"
+        )
+    };
+    let (none, plain) = (String::new, || WEB.to_owned());
+    for case in [
+        [with("target-role", "Stopped"), none(), none()],
+        [with("is-managed", "false"), none(), none()],
+        [with("maintenance", "true"), none(), none()],
+        [plain(), ban("n1"), none()],
+        [plain(), ban("n1") + &ban("n2"), none()],
+        [plain(), none(), failed("start", 6, "")],
+    ] {
+        let [resources, constraints, history] = &case.map(|text| text.replace("web", NAME));
+        let told = Told { resources, constraints, history, ..Told::default() };
+        let help = String::from_iter(told.problems(&[]).into_iter().filter_map(|it| it.help));
+        let quoted = help.matches(&format!("'{NAME}'")).count();
+        assert!(
+            quoted > 0 && quoted == help.matches(NAME).count(),
+            "{resources} {constraints}: {help}"
+        );
+    }
+}

@@ -1,8 +1,8 @@
 //! Names the services that keep running although their site has given up their ticket.
 
 use lockstep_engine::Severity;
-use lockstep_engine::explain::quoted;
 use lockstep_model::cluster::tickets::Ticketless;
+use lockstep_model::command_line::CommandLine;
 
 use super::{Overview, Problem, Seen};
 
@@ -21,7 +21,7 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
             .of(service)
             .at(node)
             .advised("if it is to stay, and no other site has the ticket, grant that here. Otherwise let the cluster stop it. This shows what prevents that:")
-            .helped_by(format!("lockstep explain {}", quoted(service))),
+            .helped_by(CommandLine::new("lockstep explain").arg(service)),
         );
     }
 }

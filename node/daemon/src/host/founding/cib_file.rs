@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use lockstep_consensus::durable::{self, Access};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::policy::{self, Admitted};
 use serde::{Deserialize, Serialize};
 
@@ -130,10 +131,9 @@ impl CibFile {
             let path = Some(self.data_dir.join(name)).filter(|path: &PathBuf| path.exists())?;
             let advice = "delete its copy there, after using it if you want:";
             let remark = Remark::warning("A cib.xml was not used", reason, advice);
-            Some(
-                Remark { weight, ..remark }
-                    .with_command(format!("lockstep config replace {}", path.display())),
-            )
+            Some(Remark { weight, ..remark }.with_command(
+                CommandLine::new("lockstep config replace").arg(path.to_string_lossy()),
+            ))
         };
         kept.into_iter().filter_map(remark).collect()
     }

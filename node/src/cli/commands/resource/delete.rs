@@ -1,5 +1,6 @@
 //! `resource delete`: stops a resource, waits for that, and then deletes it.
 
+use lockstep_model::command_line::CommandLine;
 use lockstep_model::operation::Operation;
 
 use crate::cli::shared::confirm::Unattended;
@@ -30,9 +31,9 @@ pub(super) fn run(Args { id, force, then }: &Args) -> Outcome {
     if steps.hold.as_ref().is_some_and(|hold| hold.is_running(&cib, Live::now()))
         && !live.is_dry_run()
     {
-        let danger = format!(
-            "{id} is running, and would be stopped first (`lockstep resource disable {id} --wait` only stops it)"
-        );
+        let disable = CommandLine::new("lockstep resource disable").arg(id).arg("--wait");
+        let danger =
+            format!("{id} is running, and would be stopped first (`{disable}` only stops it)");
         live.confirm(&danger, *force, Unattended::NeedsForce)?;
     }
     let wait = Wait { patience: &then.waiting.patience, quiet: then.json };

@@ -6,6 +6,9 @@ import { OPERATIONS, tryOut } from "./operations.js";
 /** The operation that waits for a confirmation. */
 let pending = null;
 
+/** A word of a command, as a shell takes it. */
+const quoted = (word) => (/^[\p{L}\p{N}_.:/@%+,=-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
 /** Hides the question. */
 export function forget() {
   pending = null;
@@ -20,8 +23,7 @@ export async function confirm(operation, target, to = {}) {
   at("question").textContent = question?.(target, to) ?? `${name}?`;
   at("outcome").textContent = "";
   at("same").hidden = !command;
-  at("command").textContent = command?.(target, to) ?? "";
-  at("copy").dataset.copy = command?.(target, to) ?? "";
+  at("command").textContent = at("copy").dataset.copy = command?.(quoted(target), { ...to, node: to.node && quoted(to.node) }) ?? "";
   Object.assign(at("do"), { textContent: name, hidden: !make, disabled: true, className: risk ? "risk" : "main" });
   show(at("consequences"), [made("li", {}, "Trying it out …")]);
   at("lasting").textContent = lasting ? `Afterwards, ${lasting(target, to)}.` : "";
