@@ -11,6 +11,7 @@ use lockstep_engine::config::{Evaluation, OperationContext, operation, operation
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
 use lockstep_model::cluster::base_name;
+use lockstep_model::cluster::plans::action::is_switching_off;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::Role;
 
@@ -52,6 +53,8 @@ pub(super) struct Play<'b> {
     unfenced: BTreeSet<String>,
     /// The nodes that plans have fenced.
     fenced: BTreeSet<String>,
+    /// The nodes that any plan was to fence, whether or not it came to that.
+    fence_targets: BTreeSet<String>,
     /// The resource whose stop an operation has waited for in vain.
     blocked_by: Option<String>,
     /// The instances that probes have not found.
@@ -84,6 +87,7 @@ impl<'b> Play<'b> {
             unnoticed: BTreeMap::new(),
             unfenced: BTreeSet::new(),
             fenced: BTreeSet::new(),
+            fence_targets: BTreeSet::new(),
             blocked_by: None,
             found_stopped: BTreeSet::new(),
             kind: Kind::Drill,
@@ -271,6 +275,10 @@ impl<'b> Play<'b> {
             }
             let now = self.now();
             let graph = plan(&Input { cib: self.sandbox.next_input(now), now })?.graph;
+            let fencings =
+                graph.synapses.iter().map(|it| &it.action).filter(|it| is_switching_off(it));
+            self.fence_targets
+                .extend(fencings.filter_map(|it| Some(it.node.as_ref()?.name.clone())));
             self.obstacle = None;
             self.unfenced.clear();
             self.sandbox.begin(graph, now);

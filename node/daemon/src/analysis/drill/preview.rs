@@ -233,8 +233,10 @@ impl<'p> Present<'p> {
         let effects = alike.into_iter().map(|((anyway, fate), services)| -> Consequence {
             fate.into_consequence(services, anyway, &self.services, with)
         });
-        let caused = &with.fence_targets() - &without.fence_targets();
-        let caused = caused.into_iter().filter(|node| !self.overdue.contains(*node));
+        let caused = with
+            .fence_targets
+            .difference(&without.fence_targets)
+            .filter(|node| !self.overdue.contains(*node));
         Ok(Preview {
             effects: effects.collect(),
             reserve: None,

@@ -21,6 +21,8 @@ pub(in crate::analysis::drill) struct Aftermath {
     pub(in crate::analysis::drill) found_stopped: BTreeSet<Instance>,
     pub(in crate::analysis::drill) assumptions: BTreeSet<String>,
     pub(in crate::analysis::drill) fenced: BTreeSet<String>,
+    /// The nodes that any plan was to fence, also after a blockade.
+    pub(in crate::analysis::drill) fence_targets: BTreeSet<String>,
     pub(in crate::analysis::drill) blocked_by: Option<String>,
     /// The actions of each service.
     steps: BTreeMap<String, Vec<DrillStep>>,
@@ -34,11 +36,6 @@ pub(in crate::analysis::drill) struct Blockade {
 }
 
 impl Aftermath {
-    /// The nodes that plans have fenced, or have tried to fence.
-    pub(in crate::analysis::drill) fn fence_targets(&self) -> BTreeSet<&String> {
-        self.fenced.iter().chain(self.blockade.iter().flat_map(|it| &it.unfenced)).collect()
-    }
-
     fn steps_of(&self, service: &str, wanted: &str) -> impl Iterator<Item = &DrillStep> {
         let steps = self.steps.get(service).into_iter().flatten();
         steps.filter(move |step| parts_of(&step.key).is_some_and(|(_, task, _)| task == wanted))
@@ -146,12 +143,13 @@ impl<'b> Play<'b> {
             fenced: std::mem::take(&mut self.fenced),
             blocked_by: self.blocked_by.take(),
             steps,
-            blockade: self.into_blockade()?,
+            blockade: self.lift_blockade()?,
+            fence_targets: self.fence_targets,
         })
     }
 
     /// Plays on as if the fencings had succeeded that cannot be carried out.
-    fn into_blockade(mut self) -> Result<Option<Blockade>, DrillError> {
+    fn lift_blockade(&mut self) -> Result<Option<Blockade>, DrillError> {
         let unfenced = std::mem::take(&mut self.unfenced);
         if unfenced.is_empty() {
             return Ok(None);
@@ -163,6 +161,6 @@ impl<'b> Play<'b> {
         // The plan in force goes on after its fencings.
         self.execute();
         self.settle()?;
-        Ok(Some(Blockade { unfenced, released: self.services }))
+        Ok(Some(Blockade { unfenced, released: self.services.clone() }))
     }
 }

@@ -127,6 +127,19 @@ fn a_change_is_only_the_cause_of_a_fencing_that_is_not_due_anyway() {
 }
 
 #[test]
+fn a_fencing_that_waits_behind_a_failed_one_is_due_anyway() {
+    let mut before = lose(&lose(&settled(""), "n2"), "n3");
+    edit::option::set(&mut before, "concurrent-fencing", "false");
+    let mut after = before.clone();
+    after.set_attr(edit::resource(&before, "power").unwrap(), "type", "fence_other");
+    for node in ["n2", "n3"] {
+        let conditions = DrillConditions { voters: ["n1".to_owned()].into(), ..unfenced(node) };
+        let preview = preview([&before, &after], None, NOW, &conditions).unwrap();
+        assert_eq!((preview.fenced.len(), preview.caused_fencings.len()), (2, 0));
+    }
+}
+
+#[test]
 fn replicas_without_a_score_get_no_primary() {
     let ban = "<rsc_location id='b' rsc='dbs' role='Promoted' score='-INFINITY' node='n3'/>";
     let bans = ["n1", "n2", "n3"]
