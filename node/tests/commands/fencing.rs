@@ -89,7 +89,7 @@ fn a_wait_fails_if_its_change_gets_a_node_fenced() {
         "config apply without.toml --prune --json",
     ] {
         let cluster = TestCluster::new(&["n1"], &["n2"], &power(""));
-        cluster.ok("lockstep resource defaults resource-stickiness=9 && lockstep config export >without.toml");
+        cluster.ok("lockstep resource defaults resource-stickiness=9 && lockstep config export --format toml >without.toml");
         cluster.ok("lockstep node standby n1 --wait");
         cluster.ok(&format!("cibadmin -C -o resources -X '{}'", dummy("db", stuck)));
         cluster.ok("lockstep resource wait db && lockstep node online n1 --wait");
