@@ -31,7 +31,6 @@ pub mod analysis {
     pub mod decisions;
     pub mod drill;
     pub mod incident;
-    pub(crate) mod outline;
     pub mod problems;
     pub mod redact;
     pub mod remedies;

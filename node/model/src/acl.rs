@@ -3,30 +3,38 @@
 //! The section `acls` is in force while `enable-acl` is true. It assigns roles to users and groups. Each permission of
 //! a role covers the elements that an XPath selects and everything inside them, unless another permission overrides it.
 //! [`Rights`] are a function of documents. The API and the tools that work on files apply them.
+//!
+//! A machine without a controller is always restricted. It has the rights that its agents need, and ACLs can add more.
 
 mod commands;
+mod needs;
+pub mod outline;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::parse::{Document, ElementId};
+use lockstep_engine::parse::{Document, ElementId, Name};
 use lockstep_engine::{patch, places};
 
+use self::needs::Needs;
 use crate::cluster::status;
 use crate::{checks, edit};
 
 pub use lockstep_base::account::{Person, is_privileged};
 pub use lockstep_engine::xpath::select;
+pub use needs::is_own_attribute;
 
 /// Elements whose id alone has a meaning, because it refers to another element.
 const REFERENCES: [&str; 3] = ["resource_ref", "obj_ref", "role"];
 
-/// The permissions of a person.
+/// The permissions of a person or a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rights {
     name: String,
     permissions: Vec<Permission>,
+    /// What a machine may do besides; `None` for a person.
+    needs: Option<Needs>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +63,8 @@ pub struct Access {
 pub struct Denied {
     who: String,
     what: String,
+    /// How to get the right.
+    pub hint: &'static str,
 }
 
 /// Whether the configuration enables ACLs.
@@ -99,7 +109,27 @@ impl Rights {
         Some(Self {
             name: person.name.clone(),
             permissions: given.filter_map(|e| Permission::read(cib, e)).collect(),
+            needs: None,
         })
+    }
+
+    /// The rights of a machine without a controller, on which these services may run. For ACLs, it is a user with its
+    /// node's name.
+    #[must_use]
+    pub fn of_machine(cib: &Document, node: &str, services: &BTreeSet<String>) -> Self {
+        let granted = Self::of(cib, &Person { name: node.to_owned(), groups: Vec::new() });
+        Self {
+            name: node.to_owned(),
+            permissions: granted.map(|granted| granted.permissions).unwrap_or_default(),
+            needs: Some(Needs::of(cib, node, services)),
+        }
+    }
+
+    /// Whether the user may write the whole document, and so could get any other right.
+    #[must_use]
+    pub fn write_all(&self, cib: &Document) -> bool {
+        let of_root = || self.selected(cib)?.remove(&cib.root());
+        self.see_all(cib) && of_root().is_some_and(|kinds| kinds.contains(&AccessKind::Write))
     }
 
     /// Whether the user may read the whole document, and so its earlier versions. A `deny` that selects nothing now may
@@ -112,7 +142,8 @@ impl Rights {
 
     /// Whether the user has any permission to write.
     fn write_anything(&self) -> bool {
-        self.permissions.iter().any(|permission| permission.kind == AccessKind::Write)
+        self.needs.is_some()
+            || self.permissions.iter().any(|permission| permission.kind == AccessKind::Write)
     }
 
     /// Whether the user may write the whole status section.
@@ -126,16 +157,21 @@ impl Rights {
 
     /// The part of a document that the user may read, or `None` if that is nothing. A hidden element with a visible
     /// descendant keeps only its id. The results of checks quote parameters, so the user needs the whole resource for them.
+    /// A machine also gets the outline, with what agents read beyond it.
     #[must_use]
     pub fn view(&self, cib: &Document) -> Option<Document> {
         let access = self.by_index(cib)?;
+        let is_read = |e| needs::is_read(cib, e);
+        let outlined = self.needs.as_ref().map(|_| outline::elements(cib, is_read));
+        let private = outline::private_attributes(cib);
         let mut view = cib.clone();
         let mut holds_shown = vec![false; cib.element_count()];
         let all: Vec<ElementId> = cib.subtree(cib.root()).collect();
         // Elements come before those within them: so go backwards.
         for e in all.into_iter().rev() {
             let may_read = access[e.index()].read;
-            if !may_read && !holds_shown[e.index()] {
+            let is_outlined = outlined.as_ref().is_some_and(|all| all[e.index()]);
+            if !may_read && !is_outlined && !holds_shown[e.index()] {
                 if e == cib.root() {
                     return None;
                 }
@@ -144,9 +180,10 @@ impl Rights {
             }
             holds_shown[cib.parent(e).unwrap_or(e).index()] = true;
             if !may_read {
-                let names = cib.attrs_by(e).map(|(name, _)| name);
-                let hidden: Vec<_> = names.filter(|name| cib.name_text(*name) != "id").collect();
-                for name in hidden {
+                let is_hidden = |name: &Name| {
+                    if is_outlined { private.contains(name) } else { cib.name_text(*name) != "id" }
+                };
+                for name in cib.attrs_by(e).map(|(name, _)| name).filter(is_hidden) {
                     view.remove_attr(e, name);
                 }
             }
@@ -241,7 +278,13 @@ impl Rights {
     /// The error for a refused action.
     #[must_use]
     pub fn denied(&self, what: &str) -> Denied {
-        Denied { who: self.name.clone(), what: what.to_owned() }
+        let hint = if self.needs.is_some() {
+            "a machine without a controller may only do what agents need: root can grant its node more in `acls` of the \
+             configuration, with `enable-acl`"
+        } else {
+            "`enable-acl` is on: root can change the permissions in `acls` of the configuration"
+        };
+        Denied { who: self.name.clone(), what: what.to_owned(), hint }
     }
 
     /// Elements that the person may not change, in the order of the document. Attributes of the
@@ -290,7 +333,11 @@ impl Rights {
         let Some(all) = self.by_index(cib) else {
             return BTreeMap::new();
         };
-        cib.subtree(cib.root()).map(|e| (e, all[e.index()])).collect()
+        let access = |e: ElementId| {
+            let is_needed = self.needs.as_ref().is_some_and(|needs| needs.may_write(cib, e));
+            if is_needed { Access { read: true, write: true } } else { all[e.index()] }
+        };
+        cib.subtree(cib.root()).map(|e| (e, access(e))).collect()
     }
 
     /// The elements that permissions name. `None` hides the whole document.
@@ -311,7 +358,7 @@ impl Rights {
         Some(own)
     }
 
-    /// The access to each element, at the element's index.
+    /// The access that the permissions give to each element, at the element's index.
     fn by_index(&self, cib: &Document) -> Option<Vec<Access>> {
         let own = self.selected(cib)?;
         let mut all = vec![Access::default(); cib.element_count()];

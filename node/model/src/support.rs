@@ -18,9 +18,10 @@ use lockstep_engine::config::{
 };
 use lockstep_engine::parse::{Document, ElementId, Position};
 use lockstep_engine::value::{boolean, interval};
+use lockstep_engine::xpath;
 
 use crate::edit::update::is_fence_device;
-use crate::{acl, edit, watching};
+use crate::{edit, watching};
 
 /// How Lockstep treats an option, an element or an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -266,7 +267,7 @@ impl Search<'_> {
     /// Checks the path of an ACL permission.
     fn permission(&mut self, permission: ElementId) {
         let path = self.cib.attr(permission, "xpath").filter(|path| *path != "/");
-        let Some(Err(error)) = path.map(|path| acl::select(self.cib, path)) else {
+        let Some(Err(error)) = path.map(|path| xpath::select(self.cib, path)) else {
             return;
         };
         let instead = match self.cib.attr(permission, "kind") {

@@ -56,9 +56,9 @@ fn a_site_does_not_hand_over_a_ticket_whose_service_it_cannot_stop() {
 }
 
 #[test]
-fn agents_on_workers_change_tickets_and_report_failures() {
+fn agents_on_controllers_change_tickets_and_report_failures() {
     let cluster = TestCluster::shop();
-    let executor = cluster.local.executor_folder("n2");
+    let executor = cluster.local.executor_folder("n1");
     let call = |tool: &str, arguments: &str| {
         let mut command = Command::new(executor.join("tools").join(tool));
         command.args(arguments.split(' ')).env("LOCKSTEP_SOCKET", executor.join("agents.sock"));

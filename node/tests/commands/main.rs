@@ -25,6 +25,7 @@ mod nodes;
 mod on_file;
 mod operations;
 mod pairs;
+mod permissions;
 mod pipelines;
 mod real_agents;
 mod resources;

@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use crate::harness::{SHOP, TestCluster, program_path, skip};
 
 /// A copy of the program, because other users may not enter the build folder. `None` unless the tests run as root.
-fn program_for_other_users(cluster: &TestCluster) -> Option<PathBuf> {
+pub(crate) fn program_for_other_users(cluster: &TestCluster) -> Option<PathBuf> {
     if !rustix::process::geteuid().is_root() {
         skip("only root can run commands as other users");
         return None;
@@ -88,7 +88,7 @@ fn acls_say_what_other_users_see_and_change() {
     };
     let as_user =
         |uid: u32, user: Option<&str>, line: &str| command(user, line).uid(uid).output().map(told);
-    let socket = cluster.local.executor_folder("n2").join("agents.sock");
+    let socket = cluster.local.executor_folder("n1").join("agents.sock");
     let on_behalf = |user: &str, by_agent: bool, line: &str| {
         let mut command = command(Some(user), line);
         command.envs(by_agent.then_some(("LOCKSTEP_SOCKET", &socket)));
@@ -165,29 +165,4 @@ fn acls_say_what_other_users_see_and_change() {
     let now = cluster.ok("lockstep config show resources");
     assert_eq!(now.matches("name=\"target-role\"").count(), 1, "{now}");
     assert!(now.contains("power-folder"), "what he does not see stays: {now}");
-}
-
-#[test]
-fn with_acls_a_remote_node_is_a_user_that_may_set_its_own_attributes() {
-    let options =
-        r#"<nvpair id="acl" name="enable-acl" value="true"/></cluster_property_set></crm_config>"#;
-    let remote =
-        r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote"/></resources>"#;
-    let cib = SHOP
-        .replace("</cluster_property_set></crm_config>", options)
-        .replace("</resources>", remote);
-    let cluster = TestCluster::with_cib(&cib, &["n1"], &["n2", "far"], None);
-    let from = |node: &str, line: &str| {
-        let socket = cluster.local.executor_folder(node).join("agents.sock");
-        format!("LOCKSTEP_NODE={node} LOCKSTEP_SOCKET={} {line}", socket.display())
-    };
-    let switch_off = "crm_attribute -n enable-acl -v false";
-    for line in
-        [switch_off, "crm_attribute -N n1 -n standby -v on", "cibadmin -Q", "stonith_admin -C n1"]
-    {
-        cluster.ends(&from("far", line), 4, "the ACLs do not let 'far'");
-    }
-    cluster.ok(&from("far", "attrd_updater -N far -n load -U 3"));
-    cluster.until("attrd_updater -N far -n load -Q | grep 'value=\"3\"'");
-    cluster.ok(&from("n2", switch_off));
 }

@@ -59,7 +59,7 @@ mod unknown;
 mod versions;
 
 pub use agents::answer;
-pub(crate) use agents::answer_node;
+pub(crate) use agents::{Machine, answer_node};
 pub(crate) use checks::Checks;
 pub(crate) use history::{described, with_input};
 pub use login::Login;

@@ -90,6 +90,9 @@ impl Rights {
         value: Option<&str>,
         lifetime: Lifetime,
     ) -> Result<(), Denied> {
+        if self.needs.as_ref().is_some_and(|needs| needs.may_set(node, name)) {
+            return Ok(());
+        }
         let set = match lifetime {
             Lifetime::Permanent => attributes::set_permanent,
             Lifetime::Transient => attributes::set_transient,

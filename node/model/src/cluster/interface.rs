@@ -319,6 +319,11 @@ impl Cluster {
         self.occupancy().may_run_services(node)
     }
 
+    /// The configured ids of the services that may run on a node, from the order to start them until they have stopped.
+    pub fn claimed_services(&self, node: &str) -> BTreeSet<String> {
+        self.claims.ledger.services_on(node).map(|it| status::base_name(it).to_owned()).collect()
+    }
+
     /// Whether a service could run twice if a new machine joined under this name.
     pub fn is_name_in_use(&self, node: &str) -> bool {
         self.occupancy().is_name_in_use(node)

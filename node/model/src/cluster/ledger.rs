@@ -331,6 +331,12 @@ impl Ledger {
         self.instances(service).map(|it| it.node)
     }
 
+    /// The services that have claims on a node.
+    pub(crate) fn services_on(&self, node: &str) -> impl Iterator<Item = &str> {
+        let claimed = self.0.iter().filter(move |(_, claims)| claims.contains_key(node));
+        claimed.map(|(service, _)| service.as_str())
+    }
+
     /// Moves the claims of a service to a name that has none.
     pub(crate) fn rename(&mut self, old: &str, new: &str) {
         if let Some(claims) = self.0.remove(old) {

@@ -319,6 +319,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "rights by need",
+        page: "operate/security.md#machines-without-a-controller",
+        source: "node/model/src/acl/needs.rs",
+        benefit: "a worker, a remote node or a container cannot take the cluster over",
+        harm: "an agent that needs more than Debian's agents fails there",
+        switch: "a role in `acls`",
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use lockstep_base::clock::Clock;
 use lockstep_consensus::runtime::Handle;
 use lockstep_consensus::tls::port::{Accepted, Connections};
-use lockstep_consensus::tls::{PublicKey, is_called, member_name, peer_key};
+use lockstep_consensus::tls::{ANY_MEMBER, PublicKey, is_called, member_name, peer_key};
 use lockstep_consensus::transport::RejectedConnections;
 use lockstep_consensus::types::Members;
 use lockstep_model::controller::{Input, Joined};
@@ -34,7 +34,7 @@ use crate::server::driver::handle::{CoreHandle, Message};
 use crate::server::driver::membership::{self, Membership};
 use crate::server::driver::proposer::{self, NotProposed};
 use crate::server::driver::withdrawal::Forwarded;
-use crate::server::http;
+use crate::server::http::{self, Machine};
 
 /// Greatest number of connections at once: all executors of the largest cluster, and some unknown clients.
 const MAX_CONNECTIONS: usize = 2048;
@@ -154,6 +154,7 @@ async fn attend(
     fabric::welcome(&mut stream, &Welcome::Yes { controller }).await?;
     let socket = stream.get_ref().0;
     let ends = socket.local_addr().ok().zip(socket.peer_addr().ok());
+    let is_controller = is_called(&stream, ANY_MEMBER);
     let link = Link::new(stream, about.heartbeat);
     // Aborted when the connection ends.
     let mut tasks = JoinSet::new();
@@ -163,7 +164,7 @@ async fn attend(
             tasks.spawn(about.core.clone().watch_packets(node.clone(), ends));
         }
         let executor = Joined { node, journal, incarnation, acknowledged, tenure };
-        attend_executor(link, connection, executor, key, restrictions, about).await;
+        attend_executor(link, connection, executor, key, is_controller, restrictions, about).await;
     } else {
         attend_controller(link, about).await;
     }
@@ -182,6 +183,7 @@ async fn attend_executor(
     connection: ConnectionId,
     executor: Joined,
     key: PublicKey,
+    is_controller: bool,
     restrictions: &Restrictions,
     about: &About,
 ) {
@@ -196,6 +198,7 @@ async fn attend_executor(
     let mut known = Arc::default();
     let asking = Arc::new(Semaphore::new(MAX_ASKING));
     let applicant = Applicant { node: node.clone(), key, incarnation };
+    let machine = Machine { node: node.clone(), is_controller };
     let mut excluded = std::pin::pin!(restrictions.exclude(&applicant));
     loop {
         let message = tokio::select! {
@@ -232,7 +235,7 @@ async fn attend_executor(
                     }
                     continue;
                 }
-                answer(&node, number, request, &asking, &queue, about);
+                answer(&machine, number, request, &asking, &queue, about);
                 continue;
             }
             _ => break,
@@ -267,21 +270,21 @@ fn offer(queue: &mpsc::WeakSender<FromController>, message: FromController) {
 
 /// Answers what the executor of a node, or an agent there, asked.
 fn answer(
-    node: &str,
+    machine: &Machine,
     number: u64,
     request: Decoded,
     asking: &Arc<Semaphore>,
     queue: &mpsc::WeakSender<FromController>,
     about: &About,
 ) {
-    let (node, queue, about) = (node.to_owned(), queue.clone(), about.clone());
+    let (machine, queue, about) = (machine.clone(), queue.clone(), about.clone());
     let Ok(permit) = Arc::clone(asking).try_acquire_owned() else {
         let answer = Answer::problem(503, "too many agents ask at once");
         offer(&queue, FromController::Answered { number, answer });
         return;
     };
     tokio::spawn(async move {
-        let answer = requests::answer_executor(&node, request, &about).await;
+        let answer = requests::answer_executor(&machine, request, &about).await;
         // The client may be gone.
         if let Some(send) = queue.upgrade() {
             let _ = send.send(FromController::Answered { number, answer }).await;
@@ -472,6 +475,7 @@ mod tests {
             ConnectionId(1),
             joined,
             PublicKey([0; 32]),
+            false,
             &restrictions,
             &about,
         );

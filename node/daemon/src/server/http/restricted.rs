@@ -1,4 +1,4 @@
-//! Answers to users whom ACLs restrict.
+//! Answers to users whom ACLs restrict, and to machines without a controller.
 //!
 //! Such a user gets the readable part of the configuration and the status. A configuration that they send is taken as a
 //! change of that part. Everything else, for example the members and the fencing history, requires the right to read
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Query, Request};
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use lockstep_engine::parse::Document;
@@ -20,7 +20,7 @@ use super::guard::Restriction;
 use super::quorum::present_cib;
 use super::reader::Reader;
 use super::refusals;
-use super::server::{Judged, problem, stopping, xml};
+use super::server::{Detail, Judged, problem, stopping, xml};
 use crate::api::types::Status;
 use crate::server::driver::{Asker, Audience, CoreHandle, assessed};
 
@@ -34,13 +34,31 @@ pub(super) async fn answer(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let Some(cib) = present_cib(core, false).await else {
+    let Some(cib) = cib_for(core, request.uri()).await else {
         return stopping();
     };
     let Some(rights) = Rights::of(&cib, person) else {
         let text = "ACLs are not in force any more: ask again";
         return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
     };
+    request.extensions_mut().insert(Reader::of(person.clone()));
+    answer_within(core, Restriction { rights, cib }, request, next).await
+}
+
+/// The CIB that decides about a request, and is its answer if it asks for the CIB. `None` if the core has ended.
+pub(super) async fn cib_for(core: &CoreHandle, uri: &Uri) -> Option<Arc<Document>> {
+    let detail = Query::<Detail>::try_from_uri(uri);
+    let pending = uri.path() == "/v1/cib" && detail.is_ok_and(|Query(detail)| detail.pending);
+    present_cib(core, pending).await
+}
+
+/// Answers a sender who has these rights.
+pub(super) async fn answer_within(
+    core: &CoreHandle,
+    Restriction { rights, cib }: Restriction,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let (path, method) = (request.uri().path().to_owned(), request.method().clone());
     let denied = rights.denied(&format!("request {method} {path}"));
     let reads = matches!(method, Method::GET | Method::HEAD);
@@ -58,10 +76,7 @@ pub(super) async fn answer(
             status(core, rights, cib, amiss).await.unwrap_or_else(stopping)
         }
         (true, _) => match spawn_blocking(move || rights.see_all(&cib)).await {
-            Ok(true) => {
-                request.extensions_mut().insert(Reader::of(person.clone()));
-                next.run(request).await
-            }
+            Ok(true) => next.run(request).await,
             Ok(false) => refused(&denied),
             Err(_) => stopping(),
         },
@@ -129,8 +144,7 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
 
 pub(super) fn refused(denied: &Denied) -> Response {
     refusals::log(&denied.to_string());
-    let hint = "`enable-acl` is on: root can change the permissions in `acls` of the configuration";
-    problem(StatusCode::FORBIDDEN, denied.to_string(), Some(hint))
+    problem(StatusCode::FORBIDDEN, denied.to_string(), Some(denied.hint))
 }
 
 /// The account of a user, with its groups.

@@ -10,6 +10,7 @@ use axum::middleware::{Next, from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use lockstep_engine::encode::graph_xml;
+use lockstep_model::acl::outline;
 use lockstep_model::cluster::event::Event;
 use rustix::process::{Resource, getrlimit};
 use serde::Deserialize;
@@ -299,9 +300,9 @@ pub(super) fn xml(text: String) -> Response {
 #[derive(Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(default)]
-struct Detail {
+pub(super) struct Detail {
     /// Whether to include an entry for each operation under way.
-    pending: bool,
+    pub(super) pending: bool,
 }
 
 /// Get the CIB with its status
@@ -322,7 +323,7 @@ async fn cib_outline(State(core): State<CoreHandle>) -> Response {
     let Some(copy) = super::quorum::present_cib(&core, true).await else {
         return stopping();
     };
-    let write = move || crate::analysis::outline::of(&copy).to_xml();
+    let write = move || outline::of(&copy).to_xml();
     tokio::task::spawn_blocking(write).await.map_or_else(|_| stopping(), xml)
 }
 

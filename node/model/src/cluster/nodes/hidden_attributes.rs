@@ -16,7 +16,8 @@ use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, attributes, find_state};
 use crate::edit::nvpairs;
 
-const HIDDEN: &str = "attributes_held_back";
+/// The element with the hidden values of one node.
+pub(crate) const HIDDEN: &str = "attributes_held_back";
 
 /// The latest value of a transient attribute, even if the engine does not see it yet.
 pub fn latest<'c>(cib: &'c Document, node: &str, name: &str) -> Option<&'c str> {

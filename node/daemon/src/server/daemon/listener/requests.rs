@@ -3,15 +3,15 @@
 use super::{About, admit_guest};
 use crate::host::fabric::Answer;
 use crate::host::fabric::peer_request::{Decoded, PeerRequest};
-use crate::server::http::{self, checks};
+use crate::server::http::{self, Machine, checks};
 
 /// Answers the executor of a node, or an agent there.
-pub(super) async fn answer_executor(node: &str, request: Decoded, about: &About) -> Answer {
-    let core = &about.core;
+pub(super) async fn answer_executor(machine: &Machine, request: Decoded, about: &About) -> Answer {
+    let (core, node) = (&about.core, machine.node.as_str());
     let request = match request {
         Decoded::Peer(request) => request,
         Decoded::Malformed(error) => return Answer::problem(400, &error.to_string()),
-        Decoded::Other(asked) => return http::answer_node(core.clone(), node, asked).await,
+        Decoded::Other(asked) => return http::answer_node(core.clone(), machine, asked).await,
     };
     let answer = match request {
         PeerRequest::Guest(request) => Some(admit_guest(node, request, about).await),

@@ -4,37 +4,54 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::parse::{Document, ElementId};
-use lockstep_model::support::{self, Kind};
+use lockstep_engine::parse::{Document, ElementId, Name};
+
+use crate::cluster::nodes::hidden_attributes::HIDDEN;
+use crate::support::{self, Kind};
 
 /// The sections of the configuration that the state of nodes and resources depends on.
 const SECTIONS: [&str; 7] =
     ["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "op_defaults", "tags"];
 /// Elements that are left out: the folders of containers, and private attributes, which quote parameters.
-const PRIVATE_ELEMENTS: [&str; 2] = ["storage", "attributes_held_back"];
+const PRIVATE_ELEMENTS: [&str; 2] = ["storage", HIDDEN];
 /// Attributes with free text, and digests, against which a password could be guessed.
 const PRIVATE_ATTRIBUTES: [&str; 6] =
     ["description", "options", "run-command", "op-digest", "op-restart-digest", "op-secure-digest"];
 /// The node attributes in which a fencing device's parameters are digested begin with this.
 const DIGESTS: &str = "#digests-";
 
-pub(crate) fn of(cib: &Document) -> Document {
-    let kinds = [Kind::ClusterOption, Kind::ResourceOption, Kind::OperationOption];
-    let options: BTreeSet<&str> = kinds.into_iter().flat_map(support::names).collect();
-    let private = Vec::from_iter(PRIVATE_ATTRIBUTES.iter().filter_map(|name| cib.find_name(name)));
+/// The part of a CIB that every user may read.
+#[must_use]
+pub fn of(cib: &Document) -> Document {
+    let (shown, private) = (elements(cib, |_| false), private_attributes(cib));
     let mut outline = cib.clone();
-    let mut open = vec![cib.root()];
-    while let Some(element) = open.pop() {
-        if !is_shown(cib, element, &options) {
+    for element in cib.subtree(cib.root()) {
+        if shown[element.index()] {
+            for name in &private {
+                outline.remove_attr(element, *name);
+            }
+        } else if cib.parent(element).is_some_and(|parent| shown[parent.index()]) {
             outline.remove(element);
-            continue;
         }
-        for name in &private {
-            outline.remove_attr(element, *name);
-        }
-        open.extend(cib.children(element));
     }
     outline
+}
+
+/// Whether each element is in the outline, at the element's index. `also` adds elements whose parents are in it.
+pub(super) fn elements(cib: &Document, also: impl Fn(ElementId) -> bool) -> Vec<bool> {
+    let kinds = [Kind::ClusterOption, Kind::ResourceOption, Kind::OperationOption];
+    let options: BTreeSet<&str> = kinds.into_iter().flat_map(support::names).collect();
+    let mut shown = vec![false; cib.element_count()];
+    for element in cib.subtree(cib.root()) {
+        shown[element.index()] = cib.parent(element).is_none_or(|parent| shown[parent.index()])
+            && (is_shown(cib, element, &options) || also(element));
+    }
+    shown
+}
+
+/// The attributes that the elements of an outline lack.
+pub(super) fn private_attributes(cib: &Document) -> Vec<Name> {
+    PRIVATE_ATTRIBUTES.iter().filter_map(|name| cib.find_name(name)).collect()
 }
 
 fn is_shown(cib: &Document, element: ElementId, options: &BTreeSet<&str>) -> bool {
