@@ -390,18 +390,40 @@ pub(crate) fn restrict(view: &mut Document, readable: &BTreeSet<&str>) {
             view.remove(pair);
         }
     }
+    edit_findings(view, |findings| {
+        findings.retain(|finding| match &finding.subject {
+            Subject::Service { resource: id } | Subject::Device { device: id, .. } => {
+                readable.contains(base_name(id))
+            }
+            Subject::Machine => true,
+        });
+    });
+}
+
+/// Replaces the agents' words in the findings in a copy of the CIB.
+pub fn replace_exit_reasons(view: &mut Document, by: &str) {
+    edit_findings(view, |findings| {
+        for finding in findings {
+            if let Verdict::Fails { why, .. }
+            | Verdict::Invalid { why, .. }
+            | Verdict::Unchecked { why }
+            | Verdict::CannotMigrate { why, .. } = &mut finding.verdict
+            {
+                by.clone_into(why);
+            }
+        }
+    });
+}
+
+/// Changes the findings of each node. A report that cannot be read is removed.
+fn edit_findings(view: &mut Document, edit: impl Fn(&mut Vec<Finding>)) {
     for pair in hidden_attributes::pairs_named(view, REPORT) {
-        let restricted = view.attr(pair, "value").and_then(|text| {
+        let edited = view.attr(pair, "value").and_then(|text| {
             let mut report: Report = serde_json::from_str(text).ok()?;
-            report.findings.retain(|finding| match &finding.subject {
-                Subject::Service { resource: id } | Subject::Device { device: id, .. } => {
-                    readable.contains(base_name(id))
-                }
-                Subject::Machine => true,
-            });
+            edit(&mut report.findings);
             serde_json::to_string(&report).ok()
         });
-        match restricted {
+        match edited {
             Some(text) => view.set_attr(pair, "value", &text),
             None => view.remove(pair),
         }

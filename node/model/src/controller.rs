@@ -95,9 +95,9 @@ pub use own_tenure::Halt;
 use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
 pub use repeats::Repeated;
-pub use take_over::CONFIRMATION_MS;
 pub use take_over::Outlook;
 pub use take_over::{ByHand, TakeOverAnswer};
+pub use take_over::{CONFIRMATION_MS, NOT_SWITCHED_OFF};
 
 /// Pause before a digest or a version is reported again if it is not in the log yet, in
 /// milliseconds.

@@ -2,9 +2,11 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::os::unix::process::CommandExt;
 
 use crate::harness::machines::{pair, read};
-use crate::harness::{TestCluster, agents_with, dummy, power};
+use crate::harness::{TestCluster, agents_with, dummy, power, text};
+use crate::users::program_for_other_users;
 
 /// An agent that quotes its parameters when it fails. Its start fails while a file exists, its validation on n2.
 const AGENT: &str = r#"#!/bin/sh
@@ -70,6 +72,53 @@ fn a_password_that_an_agent_prints_is_in_no_answer_and_no_log() {
     cluster.until("lockstep resource log vault | grep '| .*Basement refuses (taken out)'");
     cluster.omits("lockstep resource log; lockstep status; cat n*/*.log", "Sesame");
     cluster.ends("grep -r 'refuses Sesame' n1 n2", 1, "");
+}
+
+/// Asks for each path that the description of the API marks as open, so a new one is covered, too.
+#[test]
+fn no_open_answer_has_an_exit_reason_or_the_address_of_a_health_check() {
+    let (cluster, agents) = cluster_with(&[]);
+    if program_for_other_users(&cluster).is_none() {
+        return;
+    }
+    cluster.ok("lockstep option set enable-acl=false");
+    cluster.ok("lockstep resource disable web --wait");
+    cluster.ok(
+        "lockstep resource update web --option lockstep-health-check=http://127.0.0.1:1/Basement",
+    );
+    cluster.ends("lockstep check", 1, "Basement");
+    std::fs::write(agents.path().join("resource.d/test/broken"), "").unwrap();
+    cluster.ok("crm_resource --fail -r vault -N n1");
+    cluster.until("lockstep status | grep 'vault is down'");
+    for line in ["lockstep status -v || true", "lockstep history list", "crm_mon -1"] {
+        cluster.prints(line, "Basement");
+    }
+
+    let description = get(&cluster, "/v1/openapi.json?");
+    let description = &description[description.find('{').unwrap()..];
+    let description: serde_json::Value = serde_json::from_str(description).unwrap();
+    let paths = description["paths"].as_object().unwrap().iter();
+    let open = paths.filter(|(_, item)| item["get"]["x-open"] == true).map(|(path, _)| path);
+    // Bash has the connection, so that it belongs to the other user. The stream is read up to this attribute.
+    cluster.ok("attrd_updater -N n1 -n last -U 1");
+    let port = cluster.local.controllers[0].api.port();
+    let mut answers = String::new();
+    for path in open {
+        let line = format!(
+            "timeout 120 bash -c 'exec 3<>/dev/tcp/127.0.0.1/{port}; \
+             printf \"GET {path}?amiss=true&after=0 HTTP/1.0\\r\\n\\r\\n\" >&3; \
+             sed \"/^data:.*attribute last of n1/q\" <&3'"
+        );
+        let answer = text(&cluster.command(&line).uid(65534).output().unwrap());
+        assert!(answer.contains(" 200 OK") && !answer.contains("Basement"), "{path}: {answer}");
+        answers += &answer;
+    }
+    assert!(
+        answers.contains("vault is down") && answers.contains("failed with code 1"),
+        "{answers}"
+    );
+    let socket = cluster.local.executor_folder("n2").join("agents.sock");
+    cluster.omits(&format!("LOCKSTEP_SOCKET={} cibadmin -Q", socket.display()), "Basement");
 }
 
 #[test]

@@ -5,6 +5,7 @@
 
 mod clocks;
 mod controllers;
+mod exit_reasons;
 mod facts;
 mod headline;
 mod health;

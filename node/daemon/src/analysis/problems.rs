@@ -47,6 +47,7 @@ pub(crate) use causes::as_advice;
 pub(crate) use checks::{little_space, lost_keys};
 pub(crate) use loops::{duration, repeated};
 pub(crate) use nodes::missing_remote;
+pub(crate) use past::ONLY_FOR_ROOT;
 pub use past::Past;
 pub(crate) use stalled::failed_plans;
 

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_model::orders::SECRET;
-use regex::bytes::{Regex, RegexBuilder};
+use regex::bytes::{Captures, Regex, RegexBuilder};
 use serde_json::Value;
 
 /// Prefix of a note that names a parameter whose values were removed.
@@ -34,15 +34,18 @@ const SECRET_NAMES: [&str; 11] = [
     "authkey",
     "cookie",
 ];
-/// Words that mark a parameter as secret only if they stand alone, as in `db_pass`.
-const SECRET_WORDS: [&str; 3] = ["key", "pass", "pw"];
+/// A word that marks a parameter as secret only if it stands alone, as in `api_key`.
+const SECRET_WORD: &str = "key";
+/// Endings of words that mark a parameter as secret, as in `dbpass` and `bindpw`.
+const SECRET_ENDINGS: [&str; 2] = ["pass", "pw"];
+/// A word that has such an ending, and is not a secret.
+const HARMLESS_WORD: &str = "bypass";
 /// Attributes of the CIB that contain free text. All others contain names and numbers.
 const TEXTS: [&str; 3] = ["value", "exit-reason", "description"];
 
 /// Assignments such as `password=…`, `"token": …` and `--passwd …` in commands and logs.
 static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
-    let words = SECRET_WORDS.map(|word| format!(r"_{word}\b")).join("|");
-    let names = format!(r"{}|{words}|\bpass\b", SECRET_NAMES.join("|"));
+    let names = format!(r"{}|(?:{})\d*(?:\b|_)", SECRET_NAMES.join("|"), SECRET_ENDINGS.join("|"));
     let value = r#""[^"]*"|'[^']*'|[^\s,;&<>"']+"#;
     pattern(&format!(
         r#"((?:[\w.-]*(?:{names}|_key)[\w.-]*["']?\s*[=:]|--?[\w-]*(?:{names}|_key)[\w-]*\s)\s*)(?:{value})"#
@@ -75,8 +78,12 @@ fn pattern(text: &str) -> Regex {
 /// Whether a parameter with that name is secret.
 fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
+    let is_secret_word = |word: &str| {
+        word == SECRET_WORD
+            || word != HARMLESS_WORD && SECRET_ENDINGS.iter().any(|end| word.ends_with(end))
+    };
     SECRET_NAMES.iter().any(|part| name.contains(part))
-        || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
+        || name.split(|c: char| !c.is_ascii_alphabetic()).any(is_secret_word)
 }
 
 /// The secrets found so far.
@@ -201,17 +208,15 @@ impl Secrets {
         // Line by line, because the patterns are slow and few lines need them.
         let lines = text.split_inclusive('\n').map(|line| {
             let small = line.to_ascii_lowercase();
-            let may_assign = SECRET_NAMES.iter().chain(&["pass"]).any(|name| small.contains(name))
-                || SECRET_WORDS.iter().any(|word| small.contains(&format!("_{word}")));
+            let mut names = SECRET_NAMES.iter().chain(&SECRET_ENDINGS).chain(&["_key"]);
+            let may_assign = names.any(|name| small.contains(name));
             let patterns = [
                 (small.contains("authorization"), &AUTHORIZATION),
                 (small.contains("-u"), &LOGIN),
                 (may_assign, &ASSIGNMENT),
             ];
             let needed = patterns.into_iter().filter(|(may_match, _)| *may_match);
-            needed.fold(line.to_owned(), |line, (_, pattern)| {
-                replaced(pattern, &line, &format!("${{1}}{TAKEN_OUT}"))
-            })
+            needed.fold(line.to_owned(), |line, (_, pattern)| without_values(pattern, &line))
         });
         lines.collect()
     }
@@ -246,6 +251,18 @@ fn spellings(value: &str) -> Vec<String> {
 
 fn replaced(pattern: &Regex, text: &str, by: &str) -> String {
     let bytes = pattern.replace_all(text.as_bytes(), by.as_bytes());
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// Removes the value from each match of a pattern whose first group is the text before the value.
+fn without_values(pattern: &Regex, text: &str) -> String {
+    let bytes = pattern.replace_all(text.as_bytes(), |found: &Captures<'_>| {
+        let name = String::from_utf8_lossy(&found[1]).to_ascii_lowercase();
+        if name.contains(HARMLESS_WORD) && !is_secret(&name) {
+            return found[0].to_vec();
+        }
+        [&found[1], TAKEN_OUT.as_bytes()].concat()
+    });
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
@@ -312,6 +329,10 @@ mod tests {
             ("db_pass", "Sesame123"),
             ("PW", "Sesame123"),
             ("admin-pw", "Sesame123"),
+            ("bindpw", "Sesame123"),
+            ("dbpass", "Sesame123"),
+            ("rootPW2", "Sesame123"),
+            ("ldap.bindpass_old", "Sesame123"),
         ] {
             let pair = format!(r#"<cib><nvpair name="{name}" value="{value}"/></cib>"#);
             let mut secrets = Secrets::default();
@@ -351,6 +372,7 @@ mod tests {
             ("a --password hunter2 b", "a --password (taken out) b"),
             ("db_passwd=\"a b\" c", "db_passwd=(taken out) c"),
             ("{'token': 'x', 'n': 1}", "{'token': (taken out), 'n': 1}"),
+            ("bindpw=x1 --dbpass x2", "bindpw=(taken out) --dbpass (taken out)"),
             ("api_key: 1234, user: me", "api_key: (taken out), user: me"),
             ("join lockstep1/10.0.0.1:4748/ab01/cd02 now", "join (taken out) now"),
             (

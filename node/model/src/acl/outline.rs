@@ -4,10 +4,12 @@
 
 use std::collections::BTreeSet;
 
+use lockstep_engine::assign::STAYS;
 use lockstep_engine::parse::{Document, ElementId, Name};
 
 use crate::cluster::nodes::hidden_attributes::HIDDEN;
 use crate::support::{self, Kind};
+use crate::watching::HEALTH_CHECK;
 
 /// The sections of the configuration that the state of nodes and resources depends on.
 const SECTIONS: [&str; 7] =
@@ -15,10 +17,17 @@ const SECTIONS: [&str; 7] =
 /// Elements that are left out: the folders of containers, and private attributes, which quote parameters.
 const PRIVATE_ELEMENTS: [&str; 2] = ["storage", HIDDEN];
 /// Attributes with free text, and digests, against which a password could be guessed.
-const PRIVATE_ATTRIBUTES: [&str; 6] =
-    ["description", "options", "run-command", "op-digest", "op-restart-digest", "op-secure-digest"];
-/// The node attributes in which a fencing device's parameters are digested begin with this.
-const DIGESTS: &str = "#digests-";
+const PRIVATE_ATTRIBUTES: [&str; 7] = [
+    "description",
+    "options",
+    "run-command",
+    "exit-reason",
+    "op-digest",
+    "op-restart-digest",
+    "op-secure-digest",
+];
+/// The beginnings of node attributes with a digest of a fence device's parameters, or with an exit reason.
+const PRIVATE_PREFIXES: [&str; 2] = ["#digests-", STAYS];
 
 /// The part of a CIB that every user may read.
 #[must_use]
@@ -61,8 +70,13 @@ fn is_shown(cib: &Document, element: ElementId, options: &BTreeSet<&str>) -> boo
     match (cib.name(element), above.next(), above.next()) {
         (section, Some("configuration"), _) => SECTIONS.contains(&section),
         // Events have the attributes of nodes, too.
-        ("nvpair", _, Some("node" | "transient_attributes")) => !name.starts_with(DIGESTS),
-        ("nvpair", Some("meta_attributes" | "cluster_property_set"), _) => options.contains(name),
+        ("nvpair", _, Some("node" | "transient_attributes")) => {
+            !PRIVATE_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        }
+        // The address of a health check may contain a token.
+        ("nvpair", Some("meta_attributes" | "cluster_property_set"), _) => {
+            options.contains(name) && name != HEALTH_CHECK
+        }
         ("nvpair", ..) => false,
         (other, ..) => !PRIVATE_ELEMENTS.contains(&other),
     }
@@ -82,14 +96,15 @@ mod tests {
             <nodes><node><instance_attributes><nvpair name="standby" value="shown"/></instance_attributes></node></nodes>
             <resources><primitive description="secret">
                 <instance_attributes><nvpair name="priority" value="secret"/></instance_attributes>
-                <meta_attributes><nvpair name="target-role" value="shown"/><nvpair name="own" value="secret"/></meta_attributes>
+                <meta_attributes><nvpair name="target-role" value="shown"/><nvpair name="own" value="secret"/>
+                    <nvpair name="lockstep-health-check" value="http://localhost/secret"/></meta_attributes>
                 <operations><op><instance_attributes><nvpair name="timeout" value="secret"/></instance_attributes></op></operations>
             </primitive><bundle><podman options="secret" run-command="secret"/><storage id="secret"/></bundle></resources>
             <alerts><alert><recipient value="secret"/></alert></alerts><acls id="secret"/>
             </configuration><status><node_state>
-                <attributes_held_back id="secret"/><lrm_rsc_op rc-code="shown" op-digest="secret"/>
+                <attributes_held_back id="secret"/><lrm_rsc_op rc-code="shown" op-digest="secret" exit-reason="secret"/>
                 <transient_attributes><instance_attributes><nvpair name="#digests-all" value="secret"/>
-                    <nvpair name="fail-count-db" value="shown"/></instance_attributes></transient_attributes>
+                    <nvpair name="#stays-vm" value="secret"/><nvpair name="fail-count-db" value="shown"/></instance_attributes></transient_attributes>
             </node_state></status></cib>"##;
         let outline = of(&Document::parse(cib.as_bytes(), &Limits::default()).unwrap()).to_xml();
         assert!(!outline.contains("secret"), "{outline}");

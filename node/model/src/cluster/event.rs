@@ -231,6 +231,17 @@ impl std::fmt::Display for What {
 }
 
 impl What {
+    /// The event for a user who may not read the configuration: agents quote their parameters in exit reasons.
+    #[must_use]
+    pub fn without_exit_reason(mut self) -> Self {
+        match &mut self {
+            Self::Done { outcome, .. } | Self::Observed { outcome, .. } => outcome.reason.clear(),
+            Self::Planned { reason, .. } | Self::Aborted { reason, .. } => cut_exit_reason(reason),
+            _ => {}
+        }
+        self
+    }
+
     /// Shortens a long value: thousands of events are kept, and agents store whole files in
     /// attributes.
     pub fn abridged(mut self) -> Self {
@@ -266,6 +277,12 @@ pub fn describe(outcome: &Outcome) -> String {
         "" => code,
         reason => format!("{code} ({reason})"),
     }
+}
+
+/// Removes the exit reason from a text that ends with the [description](describe) of a result. The replicated state
+/// stores the reasons for plans only as such texts.
+pub fn cut_exit_reason(text: &mut String) {
+    text.truncate(text.find(" (").unwrap_or(text.len()));
 }
 
 #[cfg(test)]

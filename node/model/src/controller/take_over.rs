@@ -35,6 +35,9 @@ use by_hand::Said;
 pub use by_hand::{ByHand, CONFIRMATION_MS};
 pub use outlook::Outlook;
 
+/// The words before the exit reason of a fence agent that has failed without a quorum.
+pub const NOT_SWITCHED_OFF: &str = "was not switched off";
+
 /// Pause before an unanswered order or query is sent again, in
 /// milliseconds.
 const AGAIN_MS: u64 = 100;
@@ -532,7 +535,7 @@ impl Controller {
             return true;
         };
         if outcome.code.0 != 0 {
-            let reason = format!("{} was not switched off: {}", target.node, outcome.reason);
+            let reason = format!("{} {NOT_SWITCHED_OFF}: {}", target.node, outcome.reason);
             lost.take_over.failed(now, reason, out);
             return true;
         }

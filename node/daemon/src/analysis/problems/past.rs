@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_model::cluster::event::{Event, What};
+use lockstep_model::cluster::event::{Event, What, cut_exit_reason};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::plans::transition::{Progress, Transition};
@@ -11,6 +11,9 @@ use lockstep_model::cluster::{Cluster, status};
 
 /// Number of plans that one failure may abandon, without a complete plan in between, before that is a problem.
 const TOLERATED_FAILURES: usize = 3;
+
+/// The text in place of a reason that a user may not know.
+pub(crate) const ONLY_FOR_ROOT: &str = "root can see why";
 
 /// Earlier events that explain the present state.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +49,8 @@ pub struct Past {
     pub(super) rollout: Rollout,
     /// For example `alice on n1`.
     pub(super) rollout_author: Option<String>,
+    /// Whether the exit reasons in the saved inputs of plans are to stay unread.
+    hides_exit_reasons: bool,
 }
 
 /// Those of the latest plans that one failure has abandoned.
@@ -121,6 +126,7 @@ impl Past {
             failed_plans: failed_plans(cluster),
             rollout: cluster.rollout().clone(),
             rollout_author: author.map(|(user, node)| format!("{user} on {node}")),
+            hides_exit_reasons: false,
         }
     }
 
@@ -129,9 +135,22 @@ impl Past {
     pub(crate) fn forget_reasons(&mut self) {
         self.fencings.iter_mut().for_each(|(_, before)| *before = BeforeFencing::default());
         self.failures.clear();
-        self.rollout.stopped.iter_mut().for_each(|why| "root can see why".clone_into(why));
+        self.rollout.stopped.iter_mut().for_each(|why| ONLY_FOR_ROOT.clone_into(why));
         (self.is_idle, self.failed_plans) = (false, None);
         self.loops.values_mut().for_each(|one| one.cause = None);
+    }
+
+    /// Forgets what agents have said about their failures.
+    pub(crate) fn forget_exit_reasons(&mut self) {
+        self.hides_exit_reasons = true;
+        for (fencing, _) in &mut self.fencings {
+            if !fencing.succeeded && !fencing.is_postponed() {
+                fencing.detail.clear();
+            }
+        }
+        self.rollout.stopped.iter_mut().for_each(|why| ONLY_FOR_ROOT.clone_into(why));
+        self.failed_plans.iter_mut().for_each(|plans| cut_exit_reason(&mut plans.reason));
+        self.loops.values_mut().flat_map(|one| &mut one.cause).for_each(forget_exit_reason);
     }
 
     /// Only these fencings, without their reasons.
@@ -189,7 +208,11 @@ impl Past {
 
     /// Why a node was fenced; `None` if that is no longer known.
     pub(super) fn cause_of(&self, fencing: &FencingRecord) -> Option<FencingCause> {
-        self.before(fencing)?.cause(&fencing.target)
+        let mut cause = self.before(fencing)?.cause(&fencing.target)?;
+        if self.hides_exit_reasons {
+            forget_exit_reason(&mut cause);
+        }
+        Some(cause)
     }
 
     /// Why the latest fencing was necessary, as a clause.
@@ -229,6 +252,12 @@ impl Past {
         let failures = self.failures.iter().rev();
         let mut same = failures.filter(|failure| failure.key == key && failure.node == node);
         same.nth(nth).map(|failure| failure.at)
+    }
+}
+
+fn forget_exit_reason(cause: &mut FencingCause) {
+    if let FencingCause::Failed { said, .. } = cause {
+        *said = None;
     }
 }
 

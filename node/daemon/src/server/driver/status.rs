@@ -19,6 +19,8 @@ pub(crate) enum Audience {
     /// An operator, who may follow its remedies. So they are proved.
     Operator,
     Program,
+    /// A user who may not read the configuration, and so gets no exit reasons.
+    Public,
     /// A user whom ACLs restrict to this part of the CIB.
     Restricted(Document),
 }
@@ -71,11 +73,15 @@ pub(crate) async fn assessed(
     audience: Audience,
 ) -> Option<Status> {
     let assess = move || {
+        if matches!(audience, Audience::Public) {
+            status.forget_exit_reasons();
+            known.forget_exit_reasons();
+        }
         (known.no_quorum, known.behind) = (status.no_quorum.clone(), status.behind.clone());
         known.own = of_controller(&status);
         let placement = Placement::take_from(&mut status);
         let assessment = match audience {
-            Audience::Operator => {
+            Audience::Operator | Audience::Public => {
                 let mut assessment = known.assess(placement);
                 known.prove_remedies(&mut assessment);
                 assessment

@@ -17,6 +17,7 @@ use tokio::task::spawn_blocking;
 
 use super::author::{self, Author};
 use super::guard::Restriction;
+use super::reader::Public;
 use super::server::{MAX_CIB, call, shared, stopping};
 use super::turns::{self, Sender};
 use super::{behalf, description, members, restricted, threads, unknown};
@@ -105,6 +106,7 @@ async fn admit(
         return behalf::answer(&core, user, request, next).await;
     };
     if request.method() == Method::GET && description::is_open(request.uri().path()) {
+        request.extensions_mut().insert(Public);
         return next.run(request).await;
     }
     let name = node.clone();

@@ -24,7 +24,7 @@ use tokio::net::TcpListener;
 
 use super::author::{Author, behind_sudo};
 use super::owner::owner;
-use super::reader::Reader;
+use super::reader::{Public, Reader};
 use super::server::{MAX_CIB, problem, stopping};
 use super::turns::{self, Sender};
 use super::{behalf, description, login, page, refusals, restricted};
@@ -141,9 +141,19 @@ async fn answer(
         },
         None => (false, false),
     };
+    // ACLs grant nothing to a caller who is not known.
+    let person = match uid {
+        Some(uid) if !is_trusted(uid) => restricted::person(uid).await.unwrap_or_default(),
+        _ => Person::default(),
+    };
+    let is_client = trusts_clients && person.groups.iter().any(|group| group == acl::CLIENT_GROUP);
+    let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged() || is_client;
     if !is_restricting && reads && description::is_open(request.uri().path()) {
         if !uid.is_some_and(is_trusted) {
             request.extensions_mut().insert(Reader::of_uid(uid));
+        }
+        if !may_do_all {
+            request.extensions_mut().insert(Public);
         }
         return next.run(request).await;
     }
@@ -156,13 +166,6 @@ async fn answer(
     if request.uri().path() == login::PATH && user.is_none() {
         return next.run(request).await;
     }
-    // ACLs grant nothing to a caller who is not known.
-    let person = match uid {
-        Some(uid) if !is_trusted(uid) => restricted::person(uid).await.unwrap_or_default(),
-        _ => Person::default(),
-    };
-    let is_client = trusts_clients && person.groups.iter().any(|group| group == acl::CLIENT_GROUP);
-    let may_do_all = uid.is_some_and(is_trusted) || person.is_privileged() || is_client;
     if !reads {
         let author = user.clone().or_else(|| behind_sudo(request.headers())).filter(|_| may_do_all);
         Author::find(author, uid).await.map(|author| request.extensions_mut().insert(author));

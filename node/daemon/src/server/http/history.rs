@@ -1,18 +1,20 @@
 //! Past plans and their saved inputs.
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Extension, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
+use lockstep_model::cluster::event::cut_exit_reason;
 use lockstep_model::cluster::plans::history::{Record, SavedPlan};
 use lockstep_model::cluster::plans::transition::Progress;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::query::{Number, Parameters};
+use super::reader::Public;
 use super::server::{problem, stopping, xml};
 use super::trial::with_engine;
 use crate::api::types::{PlannedGraph, ProgressText, SavedPlanText};
@@ -35,6 +37,7 @@ pub(super) struct Extent {
 pub(super) async fn list(
     State(core): State<CoreHandle>,
     Parameters(Extent { last, brief }): Parameters<Extent>,
+    public: Option<Extension<Public>>,
 ) -> Response {
     let all = core.ask(move |view| {
         let cluster = view.cluster();
@@ -42,6 +45,11 @@ pub(super) async fn list(
         let latest = latest.take(last.unwrap_or(usize::MAX));
         let mut plans: Vec<_> = latest.map(|plan| described(cluster, plan, brief)).collect();
         plans.reverse();
+        if public.is_some() {
+            for SavedPlanText { reason, abandoned, .. } in &mut plans {
+                abandoned.iter_mut().chain([reason]).for_each(cut_exit_reason);
+            }
+        }
         plans
     });
     match all.await {

@@ -1,4 +1,4 @@
-//! Checks the rights of a user again whose request for events has outlasted a change of the configuration.
+//! Readers with limited rights. Those of a request for events are checked again after a change of the configuration.
 
 use lockstep_model::acl::{self, Person, Rights};
 use lockstep_model::cluster::command::Epoch;
@@ -6,6 +6,10 @@ use tokio::task::spawn_blocking;
 
 use super::restricted;
 use crate::server::driver::CoreHandle;
+
+/// Marks a request whose sender may not read the configuration. Its answer has no exit reasons, which may quote that.
+#[derive(Clone, Copy)]
+pub(super) struct Public;
 
 /// The sender of a request, if ACLs restrict that user or may come to. Requests of other senders lack this extension.
 #[derive(Clone)]

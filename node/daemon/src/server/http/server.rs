@@ -23,7 +23,7 @@ use utoipa_axum::routes;
 
 use super::caller::Caller;
 use super::query::Parameters;
-use super::reader::Reader;
+use super::reader::{Public, Reader};
 use super::turns::Turn;
 use super::{
     Login, author, caller, change, configuration, description, drill, history, login, members,
@@ -265,19 +265,25 @@ async fn status(
     State(core): State<CoreHandle>,
     Parameters(judged): Parameters<Judged>,
     behind: Option<Extension<Behind>>,
+    public: Option<Extension<Public>>,
 ) -> Response {
     let behind = behind.map(|Extension(behind)| behind.why);
     let status = async {
         if judged.amiss {
             let (status, known) = core.knowledge().await?;
-            return assessed(Status { behind, ..status }, known, Audience::Operator).await;
+            let audience = if public.is_some() { Audience::Public } else { Audience::Operator };
+            return assessed(Status { behind, ..status }, known, audience).await;
         }
         let status = if judged.brief {
             core.ask(|view| view.brief_status()).await
         } else {
             core.status().await
         };
-        Some(Status { behind, ..status? })
+        let mut status = Status { behind, ..status? };
+        if public.is_some() {
+            status.forget_exit_reasons();
+        }
+        Some(status)
     };
     status.await.map_or_else(stopping, |status| Json(status).into_response())
 }
@@ -365,6 +371,7 @@ async fn events(
     Parameters(since): Parameters<Since>,
     turn: Option<Extension<Turn>>,
     reader: Option<Extension<Reader>>,
+    public: Option<Extension<Public>>,
 ) -> Response {
     static WAITING: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(max_connections() / 2));
     turn.inspect(|turn| turn.give_back());
@@ -386,7 +393,13 @@ async fn events(
             None,
         );
     }
-    Json(page(&events, upto)).into_response()
+    Json(page(&shown(events, public.as_deref()), upto)).into_response()
+}
+
+/// Events as the sender of a request may see them.
+pub(super) fn shown(events: Vec<Event>, public: Option<&Public>) -> Vec<Event> {
+    let reduce = |event: Event| Event { what: event.what.without_exit_reason(), ..event };
+    if public.is_some() { events.into_iter().map(reduce).collect() } else { events }
 }
 
 /// The events for one answer. Events of one index stay together, because the next request continues

@@ -9,8 +9,8 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use super::query::Parameters;
-use super::reader::Reader;
-use super::server::page;
+use super::reader::{Public, Reader};
+use super::server::{page, shown};
 use crate::api::types::EventText;
 use crate::server::driver::CoreHandle;
 
@@ -33,12 +33,14 @@ pub(super) async fn events(
     State(core): State<CoreHandle>,
     Parameters(from): Parameters<From>,
     reader: Option<Extension<Reader>>,
+    public: Option<Extension<Public>>,
     headers: HeaderMap,
 ) -> Response {
     let last = headers.get("last-event-id");
     let last = last.and_then(|id| id.to_str().ok()?.parse().ok());
     let after = last.or(from.after).unwrap_or_else(|| *core.news().borrow());
-    let events = happening(core, reader.map(|Extension(reader)| reader), after);
+    let events =
+        happening(core, reader.map(|Extension(reader)| reader), public.as_deref().copied(), after);
     // Proxies and browsers close connections without any data.
     Sse::new(events).keep_alive(KeepAlive::default()).into_response()
 }
@@ -47,10 +49,11 @@ pub(super) async fn events(
 fn happening(
     core: CoreHandle,
     reader: Option<Reader>,
+    public: Option<Public>,
     after: u64,
 ) -> impl Stream<Item = Result<Event, !>> {
     let start = (core.news(), core, reader, after);
-    let pages = stream::unfold(start, async |(mut news, core, mut reader, after)| {
+    let pages = stream::unfold(start, move |(mut news, core, mut reader, after)| async move {
         news.wait_for(|index| *index > after).await.ok()?;
         let (events, upto) = core.events_after(after);
         if let Some(reader) = &mut reader
@@ -58,7 +61,7 @@ fn happening(
         {
             return None;
         }
-        let page = page(&events, upto);
+        let page = page(&shown(events, public.as_ref()), upto);
         Some((page.events, (news, core, reader, page.next)))
     });
     pages.flat_map(|events| stream::iter(told(&events)).map(Ok))

@@ -57,6 +57,14 @@ pub fn stays(cib: &Document) -> Vec<Mark<Stay>> {
     all(cib, STAYS)
 }
 
+/// Removes the agents' words from the marks in a copy of the CIB.
+pub fn forget_exit_reasons(cib: &mut Document) {
+    for Mark { node, resource, mut details } in stays(cib) {
+        event::cut_exit_reason(&mut details.reason);
+        set(cib, STAYS, &node, &resource, &details);
+    }
+}
+
 pub fn found(cib: &Document) -> Vec<Mark<Found>> {
     all(cib, FOUND)
 }
