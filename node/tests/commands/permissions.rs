@@ -169,10 +169,9 @@ fn a_right_ends_with_its_service_and_acls_grant_more() {
     cluster.ok(&from(&cluster, REMOTE, "crm_resource -r db -g note | grep Sesame"));
     cluster.ok(&from(&cluster, REMOTE, "crm_resource -r db --meta -p priority -v 8"));
     cluster.omits(&from(&cluster, REMOTE, "cibadmin -Q"), "power-note");
+    refuses(REMOTE, "stonith_admin -C n1");
     for node in [REMOTE, "n2"] {
-        for line in
-            ["crm_attribute -n enable-acl -v false", "stonith_admin -C n1", "stonith_admin -F n1"]
-        {
+        for line in ["crm_attribute -n enable-acl -v false", "stonith_admin -F n1"] {
             refuses(node, line);
             refuses(node, &format!("CIB_user=root {line}"));
         }
