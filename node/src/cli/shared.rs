@@ -22,6 +22,7 @@ pub(crate) mod progress;
 pub(crate) mod rename;
 pub(crate) mod review;
 pub(crate) mod revise;
+pub(crate) mod secrets;
 pub(crate) mod status_text;
 pub(crate) mod then;
 pub(crate) mod unit;

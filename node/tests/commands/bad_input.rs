@@ -162,7 +162,7 @@ fn a_node_that_is_no_controller_is_told_what_to_run() {
 fn a_machine_without_a_certificate_is_told_how_to_get_one() {
     let node = Node::new();
     std::fs::remove_dir_all(node.data().join("tls")).unwrap();
-    let says = ["lockstep cluster init", "lockstep cluster join TOKEN"];
+    let says = ["lockstep cluster init", "lockstep cluster join -"];
     for command in ["node", "executor"] {
         let output = lockstep(&[command, "--config", node.config().to_str().unwrap()]);
         expect(&output, 78, &says);

@@ -168,3 +168,40 @@ fn a_user_who_sees_one_resource_learns_whether_it_works_and_no_more() {
         status.contains("web is down")
     });
 }
+
+#[test]
+fn a_secret_comes_from_a_file_a_variable_or_standard_input() {
+    let cluster = TestCluster::new(&["n1"], &[], "");
+    cluster.ok("lockstep config show >cib.xml && echo 'from a file' >secret && : >empty");
+    let on_file = |line: &str| format!("export CIB_file=cib.xml WORD='from a variable'; {line}");
+    for line in [
+        "lockstep resource create db ocf:lockstep:Dummy --unchecked a.file=secret b.env=WORD",
+        "printf 'first\\nsecond' | lockstep resource update db --unchecked d.file=- c.file=-",
+        "echo http://db/up | lockstep resource update db --option lockstep-health-check.file=-",
+        "echo piped | lockstep fence create board fence_lockstep n1 --unchecked password.file=-",
+    ] {
+        cluster.ok(&on_file(line));
+    }
+    for (name, value) in [
+        ("a", "from a file"),
+        ("b", "from a variable"),
+        ("d", "first"),
+        ("c", "second"),
+        ("lockstep-health-check", "http://db/up"),
+        ("password", "piped"),
+    ] {
+        cluster.prints("cat cib.xml", &format!(r#"name="{name}" value="{value}""#));
+    }
+    for (arguments, code, says) in [
+        ("a.file=-", 66, "a: standard input is empty"),
+        ("a.file=- </dev/zero", 66, "too long"),
+        ("a.file=empty", 66, "a: the file empty is empty"),
+        ("a.file=missing", 66, "cannot read the file missing"),
+        ("a.env=UNSET", 66, "the variable UNSET is empty or not set"),
+        ("a.file=secret a=1", 64, "a is given twice"),
+        ("a.file=secret a.env=WORD", 64, "a is given twice"),
+    ] {
+        let line = format!("lockstep resource update db --unchecked {arguments}");
+        cluster.ends(&on_file(&line), code, says);
+    }
+}

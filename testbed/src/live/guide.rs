@@ -35,8 +35,12 @@ const ATTEMPTS: u64 = 150;
 const NOT_YET: [i32; 2] = [69, 75];
 /// Commands that a person repeats until a machine has booted.
 const LOOKS: [&str; 2] = ["lockstep node list", "lockstep cluster members"];
-/// The word in the guide that readers replace by their join token.
-const TOKEN: &str = "TOKEN";
+/// The words after `lockstep cluster` or `lockstep migrate` that ask for a join token.
+const ASKS_FOR_TOKEN: [&str; 2] = ["join", "-"];
+/// The argument of a command that asks for a password.
+const ASKS_FOR_PASSWORD: &str = "password.file=-";
+/// The password of the management boards.
+const PASSWORD: &str = "secret";
 
 /// The first thing that the guide needs and this machine lacks, if any.
 #[must_use]
@@ -176,9 +180,8 @@ fn type_into(shell: &Shell<'_>, steps: &[Step], say: &dyn Fn(&str)) -> Result<us
 /// Types a command; returns what it printed, if that is right.
 fn type_it(shell: &Shell<'_>, step: &Step, tokens: &mut Vec<String>) -> io::Result<String> {
     let mut command = step.command.clone();
-    if command.contains(TOKEN) {
-        let none = || io::Error::other("no token was printed that is not used yet");
-        command = command.replace(TOKEN, &tokens.pop().ok_or_else(none)?);
+    if let Some(answer) = answer(&command, tokens)? {
+        command = format!("{{ {command}\n}} <<<'{answer}'");
     }
     let script = format!("PATH=/testbed/bin:$PATH; cd /root; {command}");
     let clock = Clock::start();
@@ -204,6 +207,16 @@ fn type_it(shell: &Shell<'_>, step: &Step, tokens: &mut Vec<String>) -> io::Resu
         Some(wanted) => Err(io::Error::other(format!("does not print '{wanted}', but\n{printed}"))),
         None => Ok(printed),
     }
+}
+
+/// What a reader types when a command asks for a secret.
+fn answer(command: &str, tokens: &mut Vec<String>) -> io::Result<Option<String>> {
+    let mut words = command.split_whitespace();
+    if words.next() == Some("lockstep") && words.skip(1).take(2).eq(ASKS_FOR_TOKEN) {
+        let none = || io::Error::other("no token was printed that is not used yet");
+        return tokens.pop().map(Some).ok_or_else(none);
+    }
+    Ok(command.contains(ASKS_FOR_PASSWORD).then(|| PASSWORD.to_owned()))
 }
 
 /// The first line that a step should have printed, and has not.

@@ -50,7 +50,7 @@ pub enum SecurityError {
     /// This machine has no certificate: it is not a node.
     #[error(
         "there is no {path}: this machine is not a node of a cluster (yet). `lockstep cluster init` makes a \
-         new cluster here, `lockstep cluster join TOKEN` joins one",
+         new cluster here, `lockstep cluster join -` joins one",
         path = path.display()
     )]
     NoNode {

@@ -34,7 +34,7 @@ enum Command {
     List(ListArgs),
     /// Add a fence device for one or more nodes
     #[command(after_help = "Example: lockstep fence create board1 fence_ipmilan n1 ip=10.0.1.1 \
-                            username=admin password=secret lanplus=1\n\
+                            username=admin password.file=- lanplus=1\n\
                             With a shared disk: lockstep fence create sbd --disk /dev/disk/by-id/scsi-3600a")]
     Create(Box<FenceArgs>),
 }

@@ -28,7 +28,7 @@ use crate::cli::shared::review::DryRun;
 #[command(after_help = "Examples:\n  \
     lockstep migrate check         what would be otherwise? Changes nothing\n  \
     lockstep migrate begin         on the first machine\n  \
-    lockstep migrate join TOKEN    on each other one, with a token of `lockstep cluster token`\n  \
+    lockstep migrate join -        on each other one, with a token of `lockstep cluster token`\n  \
     lockstep migrate finish        on any, when all are moved\n  \
     lockstep migrate back          on each machine: to Pacemaker again, then `finish`")]
 pub(crate) struct Args {
@@ -51,9 +51,9 @@ enum Command {
         dry_run: DryRun,
     },
     /// Have this machine join, and end Pacemaker here
-    #[command(after_help = "Example: lockstep migrate join lockstep1/10.0.0.1:4748/…")]
+    #[command(after_help = "Example: lockstep migrate join -")]
     Join {
-        /// A token that `lockstep cluster token` printed; - to read it from standard input
+        /// - to read a token of `lockstep cluster token` from the terminal or standard input; or the token itself
         token: String,
         #[command(flatten)]
         dry_run: DryRun,

@@ -179,6 +179,7 @@ const NODE: Layers = &[
     ("cli/shared/logging", "the log of a daemon"),
     ("cli/shared/notes", "warnings about a configuration"),
     ("cli/shared/arguments", "common arguments"),
+    ("cli/shared/secrets", "values that are not arguments"),
     ("cli/shared/cib_file", "CIBs in files"),
     ("cli/shared/agents", "the agents of this machine"),
     ("cli/shared/status_text", "parts of the status as text"),

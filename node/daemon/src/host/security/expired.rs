@@ -73,7 +73,7 @@ pub(crate) fn expired_on(until: i64) -> String {
 pub(crate) fn how_to_join_again(node: &str) -> String {
     format!(
         "to join again, run `lockstep cluster token --worker` on a controller. On {node}, stop Lockstep, move its data \
-         folder and configuration file away, and run `lockstep cluster join TOKEN`"
+         folder and configuration file away, and run `lockstep cluster join -`"
     )
 }
 

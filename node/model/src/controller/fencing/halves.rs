@@ -39,7 +39,7 @@ pub fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> Option<S
     };
     let mut text = format!(
         "if {event}, the cluster stops: no fence device switches it off for the others. \
-         Configure one for each machine, or add a witness (`lockstep cluster join TOKEN --witness`)"
+         Configure one for each machine, or add a witness (`lockstep cluster join - --witness`)"
     );
     let is_doubtful = |device: &&Configured| {
         !device.ends_processes(controllers.len())

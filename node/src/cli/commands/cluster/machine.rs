@@ -17,9 +17,9 @@ use lockstep_engine::explain::quoted;
 use super::platform::Platform;
 use crate::cli::shared::arguments::{ConfigFile, Target};
 use crate::cli::shared::failure::{Failure, Outcome};
-use crate::cli::shared::output;
 use crate::cli::shared::process::runtime;
 use crate::cli::shared::review::DryRun;
+use crate::cli::shared::{output, secrets};
 
 /// The folder that exists while systemd is in charge of the machine.
 const SYSTEMD: &str = "/run/systemd/system";
@@ -222,10 +222,10 @@ pub(super) fn replace(arguments: &Replace) -> Outcome {
 /// learner until it has caught up, and votes from then on.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
-    lockstep cluster join lockstep1/10.0.0.1:4748/… --address 10.0.0.2\n  \
-    lockstep cluster join lockstep1/10.0.0.1:4748/… --address 10.0.0.9 --witness")]
+    lockstep cluster join - --address 10.0.0.2\n  \
+    lockstep cluster join - --address 10.0.0.9 --witness")]
 pub(super) struct Join {
-    /// The token; - to read it from standard input, where no other process of this host sees it
+    /// - to read the token from the terminal or standard input; or the token itself, which other users can see
     token: String,
     /// Only vote, and keep the log: this machine runs no resources, and leads no longer than it has
     /// to
@@ -283,7 +283,7 @@ pub(crate) fn warn_of_pauses(platform: Platform, timers: &Timers) {
 const TWO_CONTROLLERS: &str = "\n\
     The cluster has two controllers now. One goes on without the other if it can switch that\n\
     machine off: each needs a fence device for the other one. Or a third machine votes, as a\n\
-    witness: lockstep cluster join TOKEN --witness\n\
+    witness: lockstep cluster join - --witness\n\
     What is missing is in:  lockstep status\n";
 
 /// The token in an argument, or on standard input if that is `-`.
@@ -291,9 +291,7 @@ pub(crate) fn read_token(argument: &str) -> Result<String, Failure> {
     if argument != "-" {
         return Ok(argument.to_owned());
     }
-    let mut line = String::new();
-    std::io::stdin().read_line(&mut line).map_err(|error| Failure::new(Exit::NoInput, error))?;
-    Ok(line)
+    secrets::read_line("token").map_err(|why| Failure::new(Exit::NoInput, format!("token: {why}")))
 }
 
 /// Renew this controller's certificate now, or replace the cluster's authority

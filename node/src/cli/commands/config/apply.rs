@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use lockstep_base::bounded;
 use lockstep_base::exit::Exit;
 use lockstep_base::text::some_of;
 use lockstep_daemon::analysis::changes;
@@ -22,8 +21,8 @@ use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::{Catalog, Proposal};
 use crate::cli::shared::live::{Changed, Live, epoch};
 use crate::cli::shared::manifest_file::{merge_with_advice, refused};
-use crate::cli::shared::{cib_file, notes, output, rename, review, revise};
-use lockstep_daemon::manifest::{Manifest, Merged, Source, Unnamed};
+use crate::cli::shared::{cib_file, notes, output, rename, review, revise, secrets};
+use lockstep_daemon::manifest::{Manifest, Merged, Unnamed};
 
 /// The exit code of `--check` if the cluster differs from the file. No error has it.
 const DRIFT: Exit = Exit::Critical;
@@ -74,7 +73,7 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         Manifest::read(&bytes).map_err(|mistake| refused(&name, Exit::BadData, &mistake))?;
     let folder = file.parent().unwrap_or(Path::new(""));
     manifest
-        .fetch_secrets(|source| fetch(source, folder))
+        .fetch_secrets(|source| secrets::fetch(source, folder))
         .map_err(|mistake| refused(&name, Exit::NoInput, &mistake))?;
 
     let review = if *check { Review::DryRun { json: *json } } else { then.changing.review(*json) };
@@ -327,24 +326,6 @@ fn name_oldest_schema(cib: &mut Document, own: Version) {
 }
 
 /// The value of a secret. CI services set a variable that they do not know to an empty text.
-fn fetch(source: &Source, folder: &Path) -> Result<Option<String>, String> {
-    match source {
-        #[expect(clippy::disallowed_methods, reason = "the manifest names the variable")]
-        Source::Variable(name) => match std::env::var(name) {
-            Err(std::env::VarError::NotUnicode(_)) => Err(format!("{source} is not UTF-8")),
-            value => Ok(value.ok().filter(|value| !value.is_empty())),
-        },
-        Source::File(path) => {
-            let text = bounded::text(&folder.join(path))
-                .map_err(|error| format!("cannot read {source}: {error}"))?;
-            match text.trim_end_matches(['\r', '\n']) {
-                "" => Err(format!("{source} is empty")),
-                value => Ok(Some(value.to_owned())),
-            }
-        }
-    }
-}
-
 fn remark(name: &str, Merged { kept, left_alone, interventions, unset, .. }: &Merged) {
     for intervention in interventions {
         output::remark(&format!("differs from {name}, and stays: {intervention}"));

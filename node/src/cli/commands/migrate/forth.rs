@@ -61,7 +61,7 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     }
     change_over(&pacemaker, &live, &node)?;
     output::print(
-        "On each other machine:  lockstep migrate join TOKEN    (`lockstep cluster token` prints one)\n\
+        "On each other machine:  lockstep migrate join -    (`lockstep cluster token` prints one)\n\
          When all are moved:     lockstep migrate finish\n\
          To take this back:      lockstep migrate back\n",
     )

@@ -18,7 +18,6 @@ use lockstep_model::{policy, sbd};
 
 use super::disks::{DiskArgs, wait_for_watchers};
 use crate::cli::shared::agents;
-use crate::cli::shared::arguments::pairs;
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::refuse_twins;
@@ -26,6 +25,7 @@ use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
+use crate::cli::shared::secrets::settings;
 use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
@@ -35,7 +35,8 @@ pub(crate) struct CreateArgs {
     /// Agent, for example ocf:heartbeat:IPaddr2 (`lockstep agent list`)
     #[arg(value_parser = agents::by_name)]
     agent: AgentName,
-    /// Parameters of the agent (`lockstep agent metadata AGENT`)
+    /// Parameters of the agent (`lockstep agent metadata AGENT`). For a secret, NAME.file=- reads the terminal or
+    /// standard input, NAME.file=PATH a file, and NAME.env=VARIABLE a variable
     #[arg(value_name = "NAME=VALUE")]
     parameters: Vec<String>,
     /// Add it to the end of this group, which is created if necessary
@@ -100,8 +101,8 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
         None if *clone => Place::Clone,
         None => Place::Alone,
     };
-    let parameters = pairs(&arguments.parameters)?;
-    let options = pairs(&arguments.options)?;
+    let parameters = settings(&arguments.parameters)?;
+    let options = settings(&arguments.options)?;
     check_options(&options, arguments.force.force)?;
     let metadata = (!arguments.unchecked).then(|| agents::checked(agent)).transpose()?;
     let live = then.cluster_or_file()?.insisting(arguments.force.force);
@@ -182,7 +183,8 @@ pub(crate) struct FenceArgs {
     /// Node that it can fence; several are separated by commas (default with --disk: all)
     #[arg(required_unless_present = "disks")]
     nodes: Option<String>,
-    /// Parameters of the agent (`lockstep agent metadata AGENT`)
+    /// Parameters of the agent (`lockstep agent metadata AGENT`). For a secret, NAME.file=- reads the terminal or
+    /// standard input, NAME.file=PATH a file, and NAME.env=VARIABLE a variable
     #[arg(value_name = "NAME=VALUE")]
     parameters: Vec<String>,
     /// Do not query the agent, for example because it is not installed here
@@ -217,7 +219,7 @@ impl FenceArgs {
 
     /// The parameters of a device for these nodes.
     fn parameters(&self, nodes: &[String]) -> Result<BTreeMap<String, String>, Failure> {
-        let mut parameters = pairs(&self.parameters)?;
+        let mut parameters = settings(&self.parameters)?;
         if self.nodes.is_some() {
             parameters.insert("pcmk_host_list".to_owned(), nodes.join(" "));
         }

@@ -7,20 +7,21 @@ use lockstep_model::edit::utilization::Amount;
 
 use super::create::{check_options, set_needs};
 use crate::cli::shared::agents;
-use crate::cli::shared::arguments::pairs;
 use crate::cli::shared::consent::Force;
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::gate::refuse_twins;
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::lookup::find;
 use crate::cli::shared::revise::revise;
+use crate::cli::shared::secrets::settings;
 use crate::cli::shared::then::{ChangeArgs, finish};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// The resource
     resource: String,
-    /// Parameters of its agent (`lockstep agent metadata AGENT`)
+    /// Parameters of its agent (`lockstep agent metadata AGENT`). For a secret, NAME.file=- reads the terminal or
+    /// standard input, NAME.file=PATH a file, and NAME.env=VARIABLE a variable
     #[arg(value_name = "NAME=VALUE")]
     parameters: Vec<String>,
     /// Resource option, for example migration-threshold=3
@@ -55,8 +56,8 @@ impl From<CannotUpdate> for Failure {
 
 pub(super) fn run(arguments: &Args) -> Outcome {
     let Args { resource: id, force, then, .. } = arguments;
-    let parameters = pairs(&arguments.parameters)?;
-    let options = pairs(&arguments.options)?;
+    let parameters = settings(&arguments.parameters)?;
+    let options = settings(&arguments.options)?;
     if parameters.is_empty()
         && options.is_empty()
         && arguments.operations.is_empty()
