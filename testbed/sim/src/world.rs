@@ -7,7 +7,7 @@ mod machine;
 mod outline;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
 use lockstep_consensus::random::Random;
@@ -129,6 +129,8 @@ pub(super) struct World {
     pub(super) hostile: Option<Hostile>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
+    /// The log indexes and machines of the services that have left the cluster.
+    pub(super) releases: BTreeSet<(u64, MachineId)>,
     /// The time until which no fence device can be reached.
     pub(super) no_fencing_until: u64,
     /// A machine that no fence device can switch, even after the end of the run.
@@ -233,6 +235,7 @@ impl World {
             hostile: None,
             next_number: 1,
             runs: BTreeMap::new(),
+            releases: BTreeSet::new(),
             no_fencing_until: 0,
             broken_plug: None,
             client: Client::default(),

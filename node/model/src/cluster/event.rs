@@ -53,6 +53,8 @@ pub enum What {
     },
     /// The history of a resource on a node was deleted.
     Cleaned { resource: String, node: String },
+    /// An operator has let the service of a deleted resource leave the cluster, without a stop.
+    Released { resource: String, node: String },
     /// A ticket changed.
     Ticket {
         /// The name of the ticket.
@@ -175,6 +177,9 @@ impl std::fmt::Display for What {
             }
             Self::Cleaned { resource, node } => {
                 write!(f, "{resource} on {node} was cleaned up, and will be probed")
+            }
+            Self::Released { resource, node } => {
+                write!(f, "{resource} on {node} is forgotten, and is not stopped")
             }
             Self::Ticket { ticket, change } => write!(f, "ticket {ticket} {change}"),
             Self::ConfirmedFenced { node } => {

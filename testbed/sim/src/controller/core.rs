@@ -172,6 +172,9 @@ impl World {
                 if let What::NodeRemoved { node } = &event.what {
                     self.node_is_removed(node, event.index);
                 }
+                if let What::Released { resource, node } = &event.what {
+                    self.end_released_service(node, resource, event.index);
+                }
                 if let What::Cleaned { resource, node } = event.what
                     && self.is_leader(machine)
                     && let Some(target) = self.machine_of(&node)

@@ -2,6 +2,7 @@
 
 use lockstep_model::cluster::command::{Cleanup, Command};
 
+use super::super::check::primitive_of;
 use super::super::world::{MachineId, World};
 use super::RunbookEvent;
 
@@ -78,6 +79,17 @@ impl World {
                 self.submit_soon(Command::ReplaceConfig { expected: None, cib });
             }
             _ => self.remove_machine(machine),
+        }
+    }
+
+    /// A refresh has let a service leave the cluster. Its operator stops it by hand.
+    pub(crate) fn end_released_service(&mut self, node: &str, resource: &str, index: u64) {
+        // Each controller has this event, and repeats it when it reads the log again.
+        if let Some(machine) = self.machine_of(node)
+            && self.releases.insert((index, machine))
+        {
+            let services = &mut self.machines[machine].services;
+            services.retain(|name, _| primitive_of(name) != primitive_of(resource));
         }
     }
 

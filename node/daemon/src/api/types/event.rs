@@ -196,7 +196,7 @@ impl From<&Event> for EventText {
                 text.node = Some(node.clone());
                 "attribute"
             }
-            What::Cleaned { resource, node } => {
+            What::Cleaned { resource, node } | What::Released { resource, node } => {
                 text.resource = Some(resource.clone());
                 text.node = Some(node.clone());
                 "cleaned"

@@ -55,7 +55,7 @@ impl Cluster {
             let was_counted = clear_failures(&mut self.cib.xml, &node, &resource, what);
             if what.everything && what.resource.is_some() && self.may_release(&node, &resource) {
                 self.release(&node, &resource);
-                cleaned.push(What::Cleaned { resource, node });
+                cleaned.push(What::Released { resource, node });
                 continue;
             }
             // A resource that was removed from the configuration is not probed. The engine stops
