@@ -65,9 +65,9 @@ fn a_change_that_causes_a_fencing_needs_force() {
         cluster.ends(&format!("lockstep {command}"), 107, "this change gets n2 fenced");
     }
     cluster.ok("lockstep resource wait");
-    assert!(!cluster.local.is_off("n2"));
+    cluster.ends("stonith_admin --history n2 --verbose", 0, "0 events found");
     cluster.ok("crm_resource --resource shop --meta --delete-parameter is-managed");
-    cluster.wait_until("n2 is fenced", || cluster.local.is_off("n2"));
+    cluster.until("stonith_admin --history n2 --verbose | grep '1 event found'");
 }
 
 #[test]
