@@ -143,7 +143,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         page: "pacemaker/differences.md#differences-in-controllers",
         source: "node/model/src/cluster/queries/retirement.rs",
         benefit: "a deleted service stops before its file system, and has its former time for that",
-        harm: "a stop that hangs is given up later, and the other stops wait for it",
+        harm: "a stop that hangs is given up later, and other stops and new services wait for it",
         switch: NONE,
         is_compared: false,
     },

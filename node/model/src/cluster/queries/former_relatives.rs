@@ -48,7 +48,7 @@ impl FormerRelatives {
     }
 
     /// Searches again after a new plan, and after the end of an action that was waited for. Returns whether that end may
-    /// have freed a stop on any node.
+    /// have freed an action on any node.
     pub(crate) fn update(&mut self, cluster: &Cluster, plan: &Transition) -> bool {
         if self.plan != plan.number {
             (self.plan, self.retirement) = (plan.number, Retirement::of(cluster, plan));
@@ -56,13 +56,10 @@ impl FormerRelatives {
             return false;
         }
         self.waiting = search(cluster, plan);
-        let unsent = self.retirement.inputs.iter().filter(|(at, _)| plan.inherited(**at).is_none());
-        for (at, inputs) in unsent {
-            if let Some(open) = inputs.iter().find(|it| plan.is_open(**it)) {
-                self.waiting.entry(*at).or_insert(*open);
-            }
+        for (at, cause) in self.retirement.waits(plan) {
+            self.waiting.entry(at).or_insert(cause);
         }
-        !self.retirement.inputs.is_empty()
+        self.retirement.holds_any()
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The engine knows nothing of a deleted resource but its agent. It would unmount a file system under the service that
 //! is saving its data, and fence the node after 20 s. So the leader asks the engine how the former configuration would
-//! have stopped everything, and follows that graph.
+//! have stopped everything, and follows that graph. New resources start afterwards, because one may replace a deleted one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,9 @@ use lockstep_engine::task::Task;
 
 use super::former_relatives::MAX_CONFIGURATIONS;
 use crate::cluster::Cluster;
+use crate::cluster::claims::request_of;
 use crate::cluster::plans::action::{meta, resource};
+use crate::cluster::plans::policy::Planned;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::status::configured_primitives;
 use crate::edit::{difference, option};
@@ -24,7 +26,11 @@ const UNMANAGING: [&str; 3] = ["is-managed", "maintenance", "maintenance-mode"];
 #[derive(Debug, Default)]
 pub(super) struct Retirement {
     /// For each synapse, those that have to end before it begins, beyond the inputs of the graph.
-    pub(super) inputs: BTreeMap<u32, Vec<u32>>,
+    inputs: BTreeMap<u32, Vec<u32>>,
+    /// The stops and demotions of deleted resources.
+    endings: Vec<u32>,
+    /// The starts of the resources that the former configuration lacks.
+    new_starts: Vec<u32>,
     pub(super) timeouts_ms: BTreeMap<u32, u64>,
 }
 
@@ -46,7 +52,10 @@ impl Retirement {
             let configured = cluster.nodes.configured_or_implied(&cluster.cib);
             deleted.retain(|resource| !configured.contains(*resource));
         }
-        let Some(former) = stop_of_everything(cluster, plan, &deleted) else {
+        let Some(cib) = former_configuration(cluster, &deleted) else { return Self::default() };
+        let Ok(Planned { graph: former, .. }) =
+            cluster.cib.policy.plan(&cib, plan.number, plan.now)
+        else {
             return Self::default();
         };
 
@@ -71,31 +80,53 @@ impl Retirement {
             retirement.inputs.entry(later).or_default().push(earlier);
         }
         for [earlier, later] in mixed {
-            if !retirement.waits_for(plan, earlier, later) {
+            if !retirement.all_before(plan, vec![earlier]).contains(&later) {
                 retirement.inputs.entry(later).or_default().push(earlier);
             }
         }
+
+        retirement.endings = endings.into_values().filter(|at| is_deleted(*at)).collect();
+        let (needed, known) =
+            (retirement.all_before(plan, retirement.endings.clone()), configured_primitives(&cib));
+        let new_starts = plan.open_actions().filter(|(at, action)| {
+            let is_new = resource(action).is_some_and(|it| !known.contains(it));
+            // A fence device may be needed at once.
+            is_new
+                && request_of(plan, *at).is_some()
+                && action.to_task() == Task::Start
+                && !needed.contains(at)
+        });
+        retirement.new_starts = new_starts.map(|(at, _)| at).collect();
         retirement
     }
 
-    /// Whether a synapse waits for another one, directly or not.
-    fn waits_for(&self, plan: &Transition, synapse: u32, other: u32) -> bool {
-        let (mut open, mut found) = (vec![synapse], BTreeSet::new());
+    /// The synapses that have to wait now, each with one that it waits for.
+    pub(super) fn waits(&self, plan: &Transition) -> impl Iterator<Item = (u32, u32)> {
+        let open = |all: &[u32]| all.iter().copied().find(|it| plan.is_open(*it));
+        let endings = self.inputs.iter().filter_map(move |(at, inputs)| Some((*at, open(inputs)?)));
+        let ending = open(&self.endings);
+        let starts = self.new_starts.iter().filter_map(move |at| Some((*at, ending?)));
+        endings.chain(starts).filter(|(at, _)| plan.inherited(*at).is_none())
+    }
+
+    pub(super) fn holds_any(&self) -> bool {
+        !self.inputs.is_empty() || !self.new_starts.is_empty()
+    }
+
+    /// The synapses that these wait for, directly or not.
+    fn all_before(&self, plan: &Transition, mut open: Vec<u32>) -> BTreeSet<u32> {
+        let mut found = BTreeSet::new();
         while let Some(at) = open.pop() {
             let planned = &plan.graph.synapses[at as usize].inputs;
             let inputs = planned.iter().chain(self.inputs.get(&at).into_iter().flatten());
             open.extend(inputs.filter(|input| found.insert(**input)));
         }
-        found.contains(&other)
+        found
     }
 }
 
-/// The graph with which the latest configuration that had the deleted resources would stop all services.
-fn stop_of_everything(
-    cluster: &Cluster,
-    plan: &Transition,
-    deleted: &BTreeSet<&str>,
-) -> Option<Graph> {
+/// The latest configuration that had the deleted resources, changed so that it stops all services.
+fn former_configuration(cluster: &Cluster, deleted: &BTreeSet<&str>) -> Option<Document> {
     if deleted.is_empty() {
         return None;
     }
@@ -114,7 +145,7 @@ fn stop_of_everything(
     let mut former = former?;
     manage_everything(&mut former);
     option::set(&mut former, "stop-all-resources", "true");
-    Some(cluster.cib.policy.plan(&former, plan.number, plan.now).ok()?.graph)
+    Some(former)
 }
 
 fn manage_everything(cib: &mut Document) {

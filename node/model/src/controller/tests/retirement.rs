@@ -107,6 +107,17 @@ fn a_new_order_that_contradicts_the_former_one_blocks_nothing() {
 }
 
 #[test]
+fn a_replacement_starts_after_the_last_stop() {
+    let mut sim = running(&group(&["disk", "db"]), "");
+    sim.durations_ms.insert("stop", 4_000);
+    sim.configure_as(&cib(&group(&["volume", "pg"]), ""));
+    sim.run(7_000);
+    assert_eq!((runs_on(&sim, "disk").len(), runs_on(&sim, "volume").len()), (1, 0));
+    sim.run(3_000);
+    assert_eq!((runs_on(&sim, "disk").len(), runs_on(&sim, "pg").len()), (0, 1));
+}
+
+#[test]
 fn the_next_leader_keeps_the_order() {
     let mut sim = running(&group(&["disk", "db", "app"]), "");
     sim.durations_ms.insert("stop", 60_000);
