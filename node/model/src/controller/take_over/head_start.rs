@@ -1,16 +1,18 @@
 //! Gives one half a head start, so that two halves that lose contact do not switch each other off.
 //!
-//! The half without the first voter, by name, waits before it fences. It does not wait for machines that are known to be
-//! off, or if the configured delays already decide between the halves.
+//! A half waits before it fences if only the other one may run services, or else if it lacks the first voter by name. It
+//! does not wait for machines that are known to be off, or if the configured delays already decide between the halves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 
 use super::{Fences, Stage, TakeOver, Target, is_about};
+use crate::cluster::attributes;
 use crate::controller::Controller;
 use crate::controller::absence::Absence;
 use crate::controller::fencing::Pace;
+use crate::edit::is_true;
 
 /// Time in which a board, an outlet, a hypervisor or a shared disk ends a machine, in milliseconds.
 const HEAD_START_MS: u64 = 5_000;
@@ -42,7 +44,9 @@ impl Controller {
         let theirs = BTreeSet::from_iter(targets.iter().map(|target| target.node.as_str()));
         let voters = self.voting_nodes.iter().chain(&self.own_node).map(String::as_str);
         let ours = BTreeSet::from_iter(voters.filter(|node| !theirs.contains(node)));
-        if ours.first() < theirs.first() || targets.iter().all(|it| it.order.is_none()) {
+        let is_idle = |half: &BTreeSet<&str>| half.iter().all(|node| self.is_in_standby(node));
+        let is_ahead = (is_idle(&ours), ours.first()) < (is_idle(&theirs), theirs.first());
+        if is_ahead || targets.iter().all(|it| it.order.is_none()) {
             return 0;
         }
         let paces = [self.paces(now, &ours), self.paces(now, &theirs)].concat();
@@ -55,6 +59,12 @@ impl Controller {
         } else {
             HEAD_START_MS
         }
+    }
+
+    fn is_in_standby(&self, node: &str) -> bool {
+        let values = [attributes::transient, attributes::permanent]
+            .map(|of| of(self.cluster.cib(), node, "standby"));
+        values.into_iter().flatten().next().is_some_and(is_true)
     }
 
     /// The pace at which the other half would fence each of these nodes.

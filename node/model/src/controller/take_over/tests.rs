@@ -452,6 +452,21 @@ fn the_half_without_the_first_voter_waits() {
 }
 
 #[test]
+fn a_half_in_standby_waits() {
+    let in_standby = |cib: String, node: &str| {
+        let standby = r#"<instance_attributes id="sNODE"><nvpair id="vNODE" name="standby" value="on"/></instance_attributes>"#;
+        cib.replace(
+            &format!(r#"uname="{node}"/>"#),
+            &format!(r#"uname="{node}">{}</node>"#, standby.replace("NODE", node)),
+        )
+    };
+    for (nodes, seconds) in [(&["n1"][..], 5), (&["n2"], 0), (&["n1", "n2"], 0)] {
+        let cib = nodes.iter().fold(cib("", "fence_ipmilan"), |cib, node| in_standby(cib, node));
+        assert_eq!(wait_before_fencing(&cib, &["n1", "n2"], &["n2"], false), seconds, "{nodes:?}");
+    }
+}
+
+#[test]
 fn only_delays_that_decide_between_the_halves_replace_the_head_start() {
     let priority = r#"<nvpair id="f" name="priority-fencing-delay" value="15s"/>"#;
     for (options, devices, name, value, seconds) in [
