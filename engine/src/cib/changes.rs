@@ -203,9 +203,12 @@ struct Observed<'d> {
     histories: Vec<ElementId>,
 }
 
-/// Whether the status section has no elements that may affect the configuration.
+/// Whether the status section has no elements that may affect the configuration. Advice does, but only [`since`] has
+/// to care, when that is edited.
 pub(crate) fn has_usual_status(document: &Document) -> bool {
-    observed(document, parts_of_status(document)).is_some()
+    let mut parts = parts_of_status(document);
+    parts.retain(|part| document.name(*part) != places::ADVICE);
+    observed(document, parts).is_some()
 }
 
 fn parts_of_status(document: &Document) -> Vec<ElementId> {

@@ -5,6 +5,10 @@
 
 use super::parse::{Document, ElementId, Name, names};
 
+/// The element of the status section with what a running cluster has learnt about agents.
+#[doc(hidden)]
+pub const ADVICE: &str = "lockstep_advice";
+
 /// The child with this name; created if it is missing.
 pub fn child_or_new(cib: &mut Document, parent: ElementId, name: &str) -> ElementId {
     match cib.child(parent, name) {

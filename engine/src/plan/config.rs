@@ -9,6 +9,8 @@
 //! instance attributes on a node ([`Evaluation::parameters`]), and for resources that are known
 //! only from history ([`removed`], [`add_instance`]).
 
+#[doc(hidden)]
+pub mod advice;
 mod allowed;
 mod builder;
 mod bundle;
@@ -60,6 +62,7 @@ pub use types::*;
 pub(crate) use reads::{Fate, Reads};
 pub(crate) use resources::top_below_bundle;
 
+use advice::Advice;
 use resources::Resolver;
 
 /// Reasons why a document cannot be planned for.
@@ -110,6 +113,10 @@ fn resolve_with(mut evaluation: Evaluation<'_>) -> (Config, Roster, Option<Reads
     report_node_rules_of_operations(document, &mut evaluation.messages);
 
     let mut options = options::read(document, &ids, &mut evaluation);
+    let advice = Advice::read(document);
+    options.unfences_in_place =
+        !options.unfencing && options.fencing_enabled && advice.has_unfencing();
+    options.unfencing |= options.unfences_in_place;
     let mut nodes = nodes::read_entries(document, &ids, &options, &mut evaluation);
 
     let section = resources_section(document);
@@ -129,6 +136,7 @@ fn resolve_with(mut evaluation: Evaluation<'_>) -> (Config, Roster, Option<Reads
     resolver.link();
     let reads = resolver.evaluation.reads.take();
     let mut resolved = resolver.finish();
+    advice.complete(&mut resolved.roster);
 
     options.have_fencing |= resolved.have_fence_device;
     if options.fencing_enabled && !options.have_fencing {
@@ -144,6 +152,7 @@ fn resolve_with(mut evaluation: Evaluation<'_>) -> (Config, Roster, Option<Reads
         recheck_by: resolved.recheck_by,
         diagnostics: resolved.messages,
         ids,
+        advice,
     };
     (config, resolved.roster, reads)
 }

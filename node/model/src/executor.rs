@@ -13,10 +13,11 @@ use self::tenancy::{Clearing, Tenancy};
 use lockstep_base::process::Process;
 
 use crate::orders::{
-    ConnectionId, FENCE, Fencing, FromExecutor, Operation, Order, OrderKey, OrderRefusal, Outcome,
-    REMAINS, Report, Roles, ToExecutor, Work,
+    Advice, AgentName, ConnectionId, FENCE, Fencing, FromExecutor, Operation, Order, OrderKey,
+    OrderRefusal, Outcome, REMAINS, Report, Roles, ToExecutor, Work,
 };
 
+mod advice;
 mod holdings;
 mod invariants;
 mod looks;
@@ -82,6 +83,8 @@ pub enum Input {
     Tick,
     /// The health check of a resource has begun to fail for this reason, or passes again.
     Checked { resource: String, failure: Option<String> },
+    /// An agent recommends this. It comes before the end of the probe that has led to it.
+    Advised(Advice),
 }
 
 /// Work for the shell, to be done in the order of the fields.
@@ -221,6 +224,8 @@ pub struct Executor {
     repeats: BTreeMap<RepeatKey, Repeat>,
     holdings: Holdings,
     roles: Roles,
+    /// The advice that was reported in this term.
+    advised: BTreeMap<AgentName, Advice>,
     /// The time to ask about resources that no plan asked about.
     look_at_ms: Option<u64>,
     /// When a resource was last reported that no plan had asked about.
@@ -302,6 +307,7 @@ impl Executor {
             Input::Checked { resource, failure } => {
                 self.hear_of_check(now_ms, &resource, failure, &mut effects);
             }
+            Input::Advised(advice) => self.pass_advice_on(advice, &mut effects),
             Input::Tick => {
                 self.queue_due_repeats(now_ms);
                 self.queue_due_looks(now_ms);
@@ -384,6 +390,8 @@ impl Executor {
     fn follow(&mut self, now_ms: u64, from: ConnectionId, term: u64, out: &mut Effects) {
         if term > self.term {
             self.term = term;
+            // The new leader may have an older log.
+            self.advised.clear();
             out.records.push(Record::Term(term));
         }
         let mut reports = Vec::new();

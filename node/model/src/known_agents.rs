@@ -1,6 +1,6 @@
 //! The table of what Lockstep knows about common OCF agents, beyond their meta-data.
 
-use Fact::{ComesBackEmpty, NamedByResource, Packaged, Storage, Watched};
+use Fact::{ComesBackEmpty, NamedByResource, NeedsNotifications, Packaged, Storage, Watched};
 
 /// A property of an agent, or of its services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -9,6 +9,8 @@ pub enum Fact {
     ComesBackEmpty,
     /// It owns nothing, or names its thing after the resource unless a parameter gives a name.
     NamedByResource,
+    /// Its instances find each other by notifications.
+    NeedsNotifications,
     /// The package of its service has a unit that runs the same instance.
     Packaged(Package),
     /// It makes files or devices available on one node at a time.
@@ -57,14 +59,16 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ("attribute", &[NamedByResource]),
     ("crypt", &[Storage]),
     ("docker", &[NamedByResource]),
-    ("drbd", &[Storage]),
+    ("drbd", &[NeedsNotifications, Storage]),
     ("iscsi", &[Storage]),
+    ("mariadb", &[NeedsNotifications]),
     ("mdraid", &[Storage]),
+    ("mysql", &[NeedsNotifications]),
     ("nginx", &[Packaged(NGINX), Watched]),
-    ("pgsql", &[Watched]),
-    ("pgsqlms", &[Watched]),
+    ("pgsql", &[NeedsNotifications, Watched]),
+    ("pgsqlms", &[NeedsNotifications, Watched]),
     ("podman", &[NamedByResource]),
-    ("redis", &[ComesBackEmpty, Packaged(REDIS)]),
+    ("redis", &[ComesBackEmpty, NeedsNotifications, Packaged(REDIS)]),
     ("remote", &[NamedByResource]),
     ("rkt", &[NamedByResource]),
 ];

@@ -8,6 +8,7 @@ pub mod acl;
 pub mod checks;
 pub mod cluster;
 pub mod command_line;
+pub mod completion;
 pub mod controller;
 pub mod edit;
 pub mod executor;

@@ -4,6 +4,7 @@
 //! with a [`Report`]. `docs/internals/protocol.md` describes the sequence, and which messages may be lost or
 //! repeated.
 
+pub(crate) mod advice;
 mod capacity;
 pub mod device;
 pub(crate) mod fence_agents;
@@ -16,6 +17,7 @@ mod remains;
 mod rename;
 pub mod tenure;
 
+pub use advice::Advice;
 pub use capacity::Capacity;
 pub use device::{Ask, Device, Reach, lists};
 pub use fence_agents::{may_hide_suspension, switches_machines};

@@ -3,6 +3,7 @@
 mod bad_input;
 mod changes;
 mod check;
+mod completion;
 mod config;
 mod controllers;
 mod damage;

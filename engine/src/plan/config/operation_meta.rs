@@ -75,6 +75,11 @@ pub fn operation_meta(
             meta.insert("timeout".into(), timeout);
         }
     }
+    if !meta.contains_key("timeout")
+        && let Some(ms) = config.advice.timeout_ms(agent, name)
+    {
+        meta.insert("timeout".into(), format!("{ms}ms").into());
+    }
     let timeout_ms = value::timeout_ms(meta.get("timeout").map(AsRef::as_ref));
     meta.insert("timeout".into(), timeout_ms.to_string().into());
 

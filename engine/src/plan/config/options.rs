@@ -165,6 +165,7 @@ pub(super) fn read(document: &Document, ids: &IdIndex, evaluation: &mut Evaluati
         migration_limit: options.limit("migration-limit"),
         have_fencing: options.is_true("have-watchdog"),
         unfencing: uses_unfencing(document),
+        unfences_in_place: false,
         concurrent_fencing: options.is_true("concurrent-fencing"),
         startup_fencing: fencing_enabled && options.is_true("startup-fencing"),
         fence_remote_without_quorum: options.is_true("fence-remote-without-quorum"),

@@ -27,6 +27,7 @@ pub struct Config {
     pub recheck_by: Option<i64>,
     /// Diagnostics about the configuration, in the order found.
     pub diagnostics: Vec<crate::cib::diagnostic::Diagnostic>,
+    pub(crate) advice: super::Advice,
 }
 
 /// Nodes and resources. The resolve pass adds the configured ones, [`crate::plan::state::unpack`]
@@ -68,6 +69,8 @@ pub struct Options {
     pub have_fencing: bool,
     /// Whether any resource provides or requires unfencing.
     pub unfencing: bool,
+    /// Whether only [advice](super::advice) asks for that. No operator has then agreed to restarts for it.
+    pub(crate) unfences_in_place: bool,
     pub concurrent_fencing: bool,
     /// `startup-fencing` (off when fencing is off).
     pub startup_fencing: bool,

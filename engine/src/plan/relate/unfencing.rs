@@ -18,7 +18,8 @@ pub(super) fn order_restart(
     let start = End::task(resource, Task::Start);
     let rule = "resources on a node stop before it is unfenced and start afterwards";
     let before = Effects::ORDERED | Effects::SAME_NODE;
-    let after = Effects::FIRST_IMPLIES_SAME_NODE_THEN | Effects::SAME_NODE;
+    let restart = Effects::FIRST_IMPLIES_SAME_NODE_THEN | Effects::SAME_NODE;
+    let after = if world.config.options.unfences_in_place { before } else { restart };
     order_by_rule(world, draft, stop, unfence.clone(), before, rule);
     order_by_rule(world, draft, unfence, start, after, rule);
 }

@@ -29,6 +29,7 @@ mod surplus;
 mod tests;
 mod tickets;
 mod unfenced;
+mod unwatched;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -270,6 +271,7 @@ impl Seen<'_> {
         settings::add(self, &mut overview);
         checks::add(self, past, &mut overview);
         surplus::add(self, &mut overview);
+        unwatched::add(self, &mut overview);
         tickets::add(self, &mut overview);
         gateways::add(self, &mut overview);
         overview.problems.extend(rollout::problem(past));

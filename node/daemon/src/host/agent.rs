@@ -4,6 +4,7 @@
 //! how it went as an [`Outcome`]. There is one trait and one table of standards; a standard that is
 //! not in the table gives a typed "not supported" outcome, so the cluster sees an honest failure.
 
+mod advice;
 pub mod bundled;
 mod check;
 pub(crate) mod deadline;
@@ -231,6 +232,7 @@ pub struct Agents {
     lsb: Arc<lsb::Lsb>,
     stand_in: Arc<stand_in::StandIn>,
     unsupported: Arc<Unsupported>,
+    advice: advice::Known,
 }
 
 impl Agents {
@@ -245,6 +247,7 @@ impl Agents {
             stand_in: Arc::new(stand_in::StandIn::new(Arc::clone(&site))),
             fence: Arc::new(fence::Fence::new(site)),
             unsupported: Arc::new(Unsupported),
+            advice: advice::Known::default(),
         }
     }
 

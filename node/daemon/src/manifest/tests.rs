@@ -111,6 +111,19 @@ fn only_pruning_deletes() {
 }
 
 #[test]
+fn pruning_keeps_the_defaults_of_a_new_cluster_until_they_are_changed() {
+    let mut cib = cluster();
+    lockstep_model::edit::defaults::preset_failures(&mut cib);
+    lockstep_model::edit::defaults::set(&mut cib, "migration-threshold", "7");
+    let pruned =
+        merge(&cib, &Manifest::read(EXPORT.as_bytes()).unwrap(), Unnamed::Prune).unwrap().cib;
+    assert_eq!(
+        Vec::from_iter(lockstep_model::edit::defaults::all(&pruned)),
+        [("failure-timeout", "5min")]
+    );
+}
+
+#[test]
 fn interventions_and_the_state_of_agents_are_left_alone() {
     let without = EXPORT.replace("options.is-managed = false", "").replace("cli-prefer-web", "#");
     assert_eq!(effect(&without, Unnamed::Prune), "");

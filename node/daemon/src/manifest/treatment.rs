@@ -6,8 +6,8 @@ use lockstep_engine::config::{Role, option_names};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::cluster::versions::HOLD;
 use lockstep_model::edit::hold::is_part_of_hold;
-use lockstep_model::edit::nvpairs;
 use lockstep_model::edit::runtime::{NODE_MODES, belongs_to_agent};
+use lockstep_model::edit::{defaults, nvpairs};
 
 use super::marks::is_marked;
 
@@ -50,6 +50,7 @@ impl Treatment {
             }
             // Any agent may have written it.
             ("node", "instance_attributes", _) => Self::Lasting,
+            ("rsc_defaults", ..) if defaults::is_as_founded(cib, pair) => Self::Lasting,
             (_, "meta_attributes", "target-role") => Self::Lasting,
             (_, "meta_attributes", "maintenance" | "is-managed") if is_switch => Self::Intervention,
             ("crm_config", _, "maintenance-mode" | "have-watchdog") if is_switch => {

@@ -4,6 +4,7 @@
 //! commands to [`results`], [`lives`], [`configuration`] or [`planning`]. All of them lead to [`progress`].
 
 mod absence;
+mod advice;
 mod assumptions;
 pub(super) mod attributes;
 mod claims;

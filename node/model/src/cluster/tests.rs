@@ -1,6 +1,7 @@
 //! The state machine, driven by commands as the log would bring them.
 
 mod agreement;
+mod completion;
 mod configuration;
 mod expiry;
 mod failing;

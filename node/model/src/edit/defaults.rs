@@ -12,7 +12,9 @@ const SECTION: &str = "rsc_defaults";
 /// The defaults with which a new cluster moves a service that keeps failing, and forgets its failures.
 const FAILURE_PRESETS: [(&str, &str); 2] =
     [("migration-threshold", "3"), ("failure-timeout", "5min")];
-/// Their values as numbers.
+/// The least stickiness keeps a returning machine from causing a second outage, and yields to every preference.
+pub(crate) const STICKINESS_PRESET: (&str, &str) = ("resource-stickiness", "1");
+/// The values for failures as numbers.
 pub(crate) const THRESHOLD: u64 = 3;
 pub(crate) const FAILURE_TIMEOUT_S: i64 = 300;
 
@@ -74,6 +76,13 @@ pub(crate) fn has_failure_presets(cib: &Document) -> bool {
 pub(crate) fn is_preset(cib: &Document, resource: Option<ElementId>, name: &str) -> bool {
     let set = meta_attribute(cib, resource, name).and_then(|pair| cib.parent(pair));
     set.is_some_and(|set| cib.id(set) == Some(SET)) && has_failure_presets(cib)
+}
+
+/// Whether a default stands as a new cluster has it.
+pub fn is_as_founded(cib: &Document, pair: ElementId) -> bool {
+    let is_preset = |it| it == STICKINESS_PRESET || FAILURE_PRESETS.contains(&it);
+    cib.parent(pair).is_some_and(|set| cib.id(set) == Some(SET))
+        && nvpairs::name_and_value(cib, pair).is_some_and(is_preset)
 }
 
 fn new_set(cib: &mut Document) -> ElementId {

@@ -37,6 +37,7 @@ impl Executor {
             repeats: BTreeMap::new(),
             holdings: Holdings::default(),
             roles: BTreeMap::new(),
+            advised: BTreeMap::new(),
             look_at_ms: None,
             found_ms: None,
             outbox: BTreeMap::new(),

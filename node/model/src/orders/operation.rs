@@ -10,7 +10,9 @@ use super::{FENCE, ResultCode};
 pub const SECRET: &str = "lrm://";
 
 /// The agent of a resource: `class:provider:kind`, as in a CIB's `primitive`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, Serialize, Deserialize)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode, Serialize, Deserialize,
+)]
 pub struct AgentName {
     /// The standard: `ocf`, `stonith`, `systemd`.
     pub class: String,

@@ -184,7 +184,7 @@ impl Outcome {
         Self::new(UNKILLABLE, Status::Timeout, reason)
     }
 
-    pub(crate) fn is_unkillable(&self) -> bool {
+    pub fn is_unkillable(&self) -> bool {
         (self.code, self.status) == (UNKILLABLE, Status::Timeout)
     }
 

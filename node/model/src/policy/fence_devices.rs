@@ -8,8 +8,8 @@ use lockstep_engine::{Cluster, Diagnostic};
 
 use crate::cluster::fencing::devices::{self, Configured};
 use crate::cluster::fencing::topology::{all_levels, devices_of, selects, topology};
-use crate::edit;
 use crate::orders::Device;
+use crate::{completion, edit};
 
 #[cfg(test)]
 mod tests;
@@ -73,7 +73,7 @@ impl<'c> Setup<'c> {
                 now,
             )),
             nodes: machines.map(|node| (&*node.name, in_levels(&node.name))).collect(),
-            has_unfencing: cluster.config.options.unfencing,
+            has_unfencing: cluster.config.options.unfencing || completion::adds_unfencing(cib),
         }
     }
 

@@ -98,6 +98,7 @@ const MODEL: Layers = &[
     ("executor", "which order an executor runs, and when"),
     ("sbd", "shared disks for fencing"),
     ("edit", "changes of configurations"),
+    ("completion", "what resources get beyond their configuration"),
     ("cluster/life", "whether anything may still run on a node"),
     ("cluster/ledger", "which service may run on which node"),
     ("cluster/command", "what can change the replicated state"),

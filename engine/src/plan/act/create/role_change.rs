@@ -99,7 +99,9 @@ impl RoleChange<'_> {
             if !draft.resource[primitive].managed {
                 draft.actions[stop].runnable = false;
             }
-            if world.state.resource_states[primitive].requires == Requires::Unfencing {
+            if world.state.resource_states[primitive].requires == Requires::Unfencing
+                && !world.config.options.unfences_in_place
+            {
                 let unfence = fencing::offer_unfencing(world, draft, node);
                 let cause = Cause::Rule(rules::UNFENCING);
                 link(draft, stop, unfence, Effects::THEN_IMPLIES_FIRST, cause);
@@ -122,7 +124,8 @@ impl RoleChange<'_> {
             return;
         };
         let id = draft.offer(world, primitive, Task::Start, Some(node));
-        let effects = Effects::FIRST_IMPLIES_THEN;
+        let in_place = world.config.options.unfences_in_place;
+        let effects = if in_place { Effects::ORDERED } else { Effects::FIRST_IMPLIES_THEN };
         fencing::order_after_unfencing(world, draft, primitive, node, id, effects);
         let stays = self.stays(draft, node);
         let start = &mut draft.actions[id];

@@ -80,6 +80,7 @@ impl Runner {
                 runner.failed_starts.note(&operation, &order, process);
             }
             outcome.began_at = began_at;
+            runner.advise(&operation, &outcome).await;
             let Operation { resource, task, interval_ms, .. } = operation;
             let key = format!("{resource}_{task}_{interval_ms}");
             let (code, ms) = (outcome.code.0, clock.monotonic_ms());
@@ -94,6 +95,18 @@ impl Runner {
             let _ = runner.events.send(Event::Input(Input::Ended { run, outcome })).await;
         });
         cancel
+    }
+
+    /// Tells the core what an agent recommends, after a probe. Where probes are forbidden, a start comes first.
+    async fn advise(&self, operation: &Operation, outcome: &Outcome) {
+        if matches!(operation.task.as_str(), "monitor" | "start")
+            && operation.interval_ms == 0
+            && matches!(outcome.status, Status::Done | Status::Timeout)
+            && !outcome.is_unkillable()
+            && let Some(advice) = self.agents.advice(&operation.agent).await
+        {
+            let _ = self.events.send(Event::Input(Input::Advised(advice))).await;
+        }
     }
 
     /// Lets a run fail without its agent.

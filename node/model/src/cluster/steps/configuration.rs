@@ -81,12 +81,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// The least stickiness keeps a returning machine from causing a second outage, and yields to every preference.
     pub(super) fn preset(&mut self) -> Result<(), Refusal> {
         if self.cib.is_configured {
             return Err(Refusal::Superseded);
         }
-        edit::defaults::set(&mut self.cib.xml, "resource-stickiness", "1");
+        let (name, value) = edit::defaults::STICKINESS_PRESET;
+        edit::defaults::set(&mut self.cib.xml, name, value);
         edit::defaults::preset_failures(&mut self.cib.xml);
         Ok(())
     }

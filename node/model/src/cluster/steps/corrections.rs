@@ -24,6 +24,7 @@ use crate::cluster::nodes::unanswered::{forget_answered, forgive_unanswered};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::{Cluster, status};
+use crate::completion;
 use crate::orders::Remains;
 
 /// A plan that is being made.
@@ -44,7 +45,9 @@ impl NextPlan<'_> {
 type Correction = fn(&mut Cluster, &mut NextPlan<'_>);
 
 /// The corrections that stay in the replicated CIB, in their order.
-const CORRECTIONS: [Correction; 17] = [
+const CORRECTIONS: [Correction; 18] = [
+    // Some agents cannot work without an option that a configuration may lack.
+    |cluster, _| completion::add_options(&mut cluster.cib.xml),
     // The result of a fencing may be lost with its executor, although the device has taken the node's storage.
     |cluster, _| doubt_unfencing_after_open_fencings(&mut cluster.cib, &cluster.plans),
     // No plan probes a deleted resource on the target of its migration.

@@ -60,6 +60,7 @@ impl Cluster {
         outcome: &mut Outcome,
         news: &mut Vec<What>,
     ) -> bool {
+        self.spare_one_shot(node, action, outcome);
         let success = outcome.code.effective().0 == expected_code(action);
         self.migrations.note_answer(&self.nodes, node, action, order, outcome);
         if (action.kind, action.to_task()) == (GraphActionKind::Cluster, Task::Fence) {

@@ -12,7 +12,7 @@ use crate::cluster::plans::kind::{Then, then};
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
-use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode, Status};
+use crate::orders::{Advice, FENCE, OrderKey, Outcome, Report, ResultCode, Status};
 
 /// An action of a saved plan, for which there is a result.
 pub(in crate::cluster) struct Ordered {
@@ -98,6 +98,9 @@ impl Cluster {
     fn apply_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
         if report.is_of_rename() {
             return self.nodes.confirm_rename(node, report.key);
+        }
+        if let Some(advice) = Advice::of(&report) {
+            return self.take_advice(node, &advice, news);
         }
         if self.is_other_order(node, &report) {
             report.key = OrderKey::unplanned(report.key.transition, [0; 4]);

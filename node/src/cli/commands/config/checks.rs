@@ -18,15 +18,11 @@ use lockstep_daemon::manifest::{Merged, OPERATIONS};
 /// the values of secrets are not known.
 pub(super) fn new_mistakes(live: Option<&Live>, before: &Document, merged: &Merged) -> Vec<Note> {
     let secrets = &BTreeSet::from_iter(merged.secrets.iter().copied());
-    let mistakes = |cib: &Document| {
-        let errors = errors(live, cib, secrets).into_iter().map(|it| (Severity::Error, it));
-        let unmonitored = configured(cib).filter_map(|e| Some((e, unmonitored(cib, e)?)));
-        let warnings = unmonitored.map(|it| (Severity::Warning, it));
-        Vec::from_iter(errors.chain(warnings))
-    };
-    let known = BTreeSet::from_iter(mistakes(before).into_iter().map(|(_, (_, text))| text));
-    let new = mistakes(&merged.cib).into_iter().filter(|(_, (_, text))| !known.contains(text));
-    new.map(|(severity, (e, text))| Note { severity, place: merged.origin(e), text }).collect()
+    let known =
+        BTreeSet::from_iter(errors(live, before, secrets).into_iter().map(|(_, text)| text));
+    let new =
+        errors(live, &merged.cib, secrets).into_iter().filter(|(_, text)| !known.contains(text));
+    new.map(|(e, text)| Note { severity: Severity::Error, place: merged.origin(e), text }).collect()
 }
 
 fn configured(cib: &Document) -> impl Iterator<Item = ElementId> {
@@ -113,14 +109,4 @@ fn wrong_reference(
         Some(lookup::find_node_or_member(live?, cib, node).err()?.message)
     });
     Some(format!("{}: {}", cib.id(e)?, text?))
-}
-
-/// `op` lists all operations, so an operator who only wanted a longer timeout may lose the monitor.
-fn unmonitored(cib: &Document, e: ElementId) -> Option<String> {
-    let operations = cib.child(e, "operations").filter(|_| cib.attr(e, "type").is_some())?;
-    let names = Vec::from_iter(cib.children(operations).filter_map(|op| cib.attr(op, "name")));
-    let id = cib.id(e).filter(|_| !names.is_empty() && !names.contains(&"monitor"))?;
-    Some(format!(
-        "{id} has no monitor, so a failure goes unnoticed: add op.monitor.interval = \"10s\""
-    ))
 }

@@ -1,6 +1,6 @@
 //! Finds what prevents a migration, and what it would change.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -15,7 +15,9 @@ use lockstep_engine::task::Task;
 use lockstep_engine::{Cluster, Input, plan};
 use lockstep_model::cluster::plans::policy::{Policy, Reached};
 use lockstep_model::cluster::view::{self, Role};
+use lockstep_model::completion;
 use lockstep_model::edit::option;
+use lockstep_model::orders::AgentName;
 use lockstep_model::policy::{self, Engine};
 
 use super::{Failure, Outcome, surroundings};
@@ -56,6 +58,12 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
             agents::warn_of_wrapper(&resource.id, &agent);
         }
     }
+    for (resource, additions) in additions(cib) {
+        output::remark(&format!(
+            "{resource} gets what its agent asks for: {}",
+            additions.join(", ")
+        ));
+    }
     for remark in surroundings::remarks(cib) {
         output::remark(&remark);
     }
@@ -72,6 +80,19 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
             format!("services would not run on undisturbed:\n  {}", harm.join("\n  ")),
         ))
     }
+}
+
+/// What the cluster will add to each resource, by the agents of this machine.
+fn additions(cib: &Document) -> BTreeMap<String, Vec<String>> {
+    let used = view::resources(cib).into_iter().filter_map(|it| it.agent.parse::<AgentName>().ok());
+    let mut completed = cib.clone();
+    completion::add_options(&mut completed);
+    for agent in BTreeSet::from_iter(used.filter(|it| it.class != DEVICES)) {
+        if let Ok(metadata) = agents::described(&agent) {
+            completion::record(&mut completed, "", &completion::advice(agent, &metadata.actions));
+        }
+    }
+    completion::additions(&completed, Live::now())
 }
 
 /// The members that would not learn of the maintenance.

@@ -1,0 +1,40 @@
+//! Finds the monitors and timeouts that this machine's agents recommend.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use lockstep_model::completion;
+use lockstep_model::orders::{Advice, AgentName};
+use tokio::sync::OnceCell;
+use tokio::time::timeout;
+
+use super::{Agents, BUNDLED_PROVIDER};
+
+/// Meta-data is not waited for longer, because the result of a probe waits, too.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The advice of each agent that has given some.
+#[derive(Clone, Default)]
+pub(super) struct Known(Arc<Mutex<BTreeMap<AgentName, Arc<OnceCell<Advice>>>>>);
+
+impl Agents {
+    /// Asks an agent until it has answered once. Fence agents recommend nothing, and the bundled ones run no service.
+    pub async fn advice(&self, agent: &AgentName) -> Option<Advice> {
+        if agent.class == "stonith"
+            || agent.provider.as_deref() == Some(BUNDLED_PROVIDER)
+            || self.is_played(agent)
+        {
+            return None;
+        }
+        let known = {
+            let mut all = self.advice.0.lock().unwrap_or_else(PoisonError::into_inner);
+            Arc::clone(all.entry(agent.clone()).or_default())
+        };
+        let ask = || async {
+            let answer = self.metadata(agent).await;
+            answer.map(|(_, metadata)| completion::advice(agent.clone(), &metadata.actions))
+        };
+        timeout(PATIENCE, known.get_or_try_init(ask)).await.ok()?.ok().cloned()
+    }
+}

@@ -1,0 +1,59 @@
+//! Takes in what agents recommend, and keeps the monitors that the cluster adds from restarting one-shot actions.
+
+use lockstep_engine::config::advice::ADDED;
+use lockstep_engine::graph::GraphAction;
+use lockstep_engine::time::Timestamp;
+
+use crate::cluster::event::What;
+use crate::cluster::plans::action::{expected_code, instance, meta};
+use crate::cluster::plans::policy::guarded;
+use crate::cluster::{Cluster, status};
+use crate::completion::{self, NOT_FOUND};
+use crate::orders::{Advice, Outcome, ResultCode, Status};
+
+/// The attribute of a history whose service an added monitor has found.
+const FOUND: &str = "lockstep-found";
+
+impl Cluster {
+    /// Nodes may have different versions of an agent, so the advice stays with the node that gave it first. A remote node
+    /// may belong to someone else, and only counts until a member has spoken.
+    pub(super) fn take_advice(&mut self, node: &str, advice: &Advice, news: &mut Vec<What>) {
+        let rank =
+            |node: &str| (status::node_id(&self.cib, node).is_some(), !self.nodes.is_remote(node));
+        match completion::adviser(&self.cib, &advice.agent) {
+            Some(adviser) if adviser != node && rank(adviser) >= rank(node) => return,
+            Some(adviser) if adviser == node && completion::is_known(&self.cib, advice) => return,
+            _ => status::bump(&mut self.cib.xml, "num_updates"),
+        }
+        let now = Timestamp::utc(self.cib.time);
+        let before = guarded(|| completion::additions(&self.cib, now));
+        completion::record(&mut self.cib.xml, node, advice);
+        if guarded(|| completion::additions(&self.cib, now)) != before {
+            self.interrupt(&format!("{} recommends operations", advice.agent), news);
+        }
+    }
+
+    /// Turns the first result of an added monitor into a success, unless such a monitor has ever found the service there.
+    /// The executor only reports changes, so a service that appears later is watched from then on.
+    pub(super) fn spare_one_shot(
+        &mut self,
+        node: &str,
+        action: &GraphAction,
+        outcome: &mut Outcome,
+    ) {
+        let resource =
+            instance(action).filter(|_| meta(action, &ADDED.replace('-', "_")).is_some());
+        let Some(history) = resource.and_then(|it| status::resource_history(&self.cib, node, it))
+        else {
+            return;
+        };
+        let has_run =
+            matches!(outcome.status, Status::Done | Status::Timeout) && !outcome.is_unkillable();
+        if outcome.has_found_service() {
+            self.cib.xml.set_attr(history, FOUND, "true");
+        } else if has_run && self.cib.attr(history, FOUND).is_none() {
+            (outcome.code, outcome.status) = (ResultCode(expected_code(action)), Status::Done);
+            NOT_FOUND.clone_into(&mut outcome.reason);
+        }
+    }
+}
