@@ -10,6 +10,7 @@ pub(super) mod old_log;
 pub mod remote;
 pub mod removal;
 pub(super) mod renames;
+pub(super) mod retries;
 pub(super) mod succession;
 pub(super) mod unanswered;
 pub mod unsteady;

@@ -32,17 +32,17 @@ use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};
 const TRIALS: usize = 32;
 
 /// The failures of a resource on a node.
-struct Failures {
-    node: String,
-    resource: String,
-    count: u64,
+pub(super) struct Failures {
+    pub(super) node: String,
+    pub(super) resource: String,
+    pub(super) count: u64,
     latest: i64,
     is_unanswered: bool,
 }
 
 /// The state of a resource on a node on which it has failed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing {
+pub(super) enum Standing {
     /// It has been started there again.
     Works,
     Failed,
@@ -145,7 +145,7 @@ pub(in crate::cluster) fn avoid_failures(cib: &mut Cib, now: Timestamp) -> Vec<E
 }
 
 /// The resources and nodes with failures that wait for an operator at this time, because their `on-fail` says so.
-fn held_for_operator(cib: &Cib, at: Timestamp) -> Vec<(String, String)> {
+pub(super) fn held_for_operator(cib: &Cib, at: Timestamp) -> Vec<(String, String)> {
     let Some(read) = guarded(|| lockstep_engine::Cluster::read(cib, at).ok()).flatten() else {
         return Vec::new();
     };
@@ -258,8 +258,17 @@ fn remove_corrections(cib: &mut Document) -> BTreeSet<(String, String)> {
 /// The failures that may ban a node or expire, the oldest first.
 fn notable_failures(cib: &Document, now: Timestamp) -> Vec<Failures> {
     let has_presets = defaults::has_failure_presets(cib);
-    let places = failure_attributes(cib).filter(|(_, name)| has_presets || name.ends_with(TOP_UP));
-    let places = places.filter_map(|(node, name)| Some((node, failures::resource_of(name)?)));
+    let mut all = all_failures(cib, now);
+    all.retain(|it| {
+        it.is_unanswered || has_presets && (it.count >= THRESHOLD || it.has_expired(now))
+    });
+    all.sort_by_key(|it| it.latest);
+    all
+}
+
+pub(super) fn all_failures(cib: &Document, now: Timestamp) -> Vec<Failures> {
+    let places = failure_attributes(cib)
+        .filter_map(|(node, name)| Some((node, failures::resource_of(name)?)));
     let described = BTreeSet::from_iter(places).into_iter().map(|(node, resource)| Failures {
         count: failures::total(cib, node, resource),
         latest: failures::latest(cib, node, resource).unwrap_or(now.seconds),
@@ -268,12 +277,7 @@ fn notable_failures(cib: &Document, now: Timestamp) -> Vec<Failures> {
         node: node.to_owned(),
         resource: resource.to_owned(),
     });
-    let is_notable = |it: &Failures| {
-        it.is_unanswered || has_presets && (it.count >= THRESHOLD || it.has_expired(now))
-    };
-    let mut all = Vec::from_iter(described.filter(|it| it.count > 0 && is_notable(it)));
-    all.sort_by_key(|it| it.latest);
-    all
+    described.filter(|it| it.count > 0).collect()
 }
 
 /// Whether a resource has an option from the defaults of a new cluster. A connection's failures also decide about the
@@ -297,11 +301,11 @@ impl Failures {
         resource.id == self.resource || !resource.unique && base_name(&resource.id) == self.resource
     }
 
-    fn resource_in<'s>(&self, state: &'s State) -> Option<&'s Resource> {
+    pub(super) fn resource_in<'s>(&self, state: &'s State) -> Option<&'s Resource> {
         state.resources.iter().find(|it| self.concern(it))
     }
 
-    fn standing(&self, state: &State) -> Standing {
+    pub(super) fn standing(&self, state: &State) -> Standing {
         let instances = state.resources.enumerate().filter(|(_, it)| self.concern(it));
         let there = instances
             .map(|(id, _)| &state.resource_states[id])
@@ -313,14 +317,14 @@ impl Failures {
         }
     }
 
-    fn works_in(&self, state: &State) -> bool {
+    pub(super) fn works_in(&self, state: &State) -> bool {
         let instances = state.resources.enumerate().filter(|(_, it)| self.concern(it));
         instances
             .map(|(id, _)| &state.resource_states[id])
             .any(|seen| !seen.active_on.is_empty() && !seen.failed && !seen.start_pending)
     }
 
-    fn has_expired(&self, now: Timestamp) -> bool {
+    pub(super) fn has_expired(&self, now: Timestamp) -> bool {
         now.seconds > self.latest.saturating_add(FAILURE_TIMEOUT_S)
     }
 

@@ -19,6 +19,7 @@ use crate::cluster::event::What;
 use crate::cluster::fencing::access::doubt_unfencing_after_open_fencings;
 use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
+use crate::cluster::nodes::retries::retry_failed_starts;
 use crate::cluster::nodes::succession::prefer_replicas;
 use crate::cluster::nodes::unanswered::{forget_answered, forgive_unanswered};
 use crate::cluster::plans::carried::Carried;
@@ -148,7 +149,8 @@ impl Cluster {
             self.avoid_marked_nodes(&emptied, now);
         }
         // An operator may have started a failed service by hand, and has not asked for this attempt.
-        for service in expire_failures(&mut self.cib, &expiries, now) {
+        let retried = expire_failures(&mut self.cib, &expiries, now);
+        for service in [retried, retry_failed_starts(&mut self.cib, now)].concat() {
             self.migrations.doubt_absence(&self.plans, &service);
         }
     }

@@ -68,7 +68,7 @@ fn a_one_shot_action_runs_once_also_across_a_maintenance_and_a_new_leader() {
     let in_maintenance =
         cib.replace("<nvpair", r#"<nvpair id="m" name="maintenance-mode" value="true"/><nvpair"#);
     let mut sim = Sim::machines(3);
-    sim.codes.insert("monitor web".into(), 7);
+    sim.codes.insert("monitor web", 7);
     sim.step_node("n1", Input::Advised(advice("2min")));
     for cib in [&cib, &in_maintenance, &cib] {
         sim.configure_as(cib);

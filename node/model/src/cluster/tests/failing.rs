@@ -93,6 +93,27 @@ fn a_service_returns_to_a_node_that_it_has_left_if_it_needs_that_and_then_stays(
 }
 
 #[test]
+fn a_cluster_without_a_failure_timeout_only_retries_a_service_that_is_down() {
+    let recheck = r#"<nvpair id="r" name="cluster-recheck-interval" value="1min"/><nvpair"#;
+    let bare = |timeout: &'static str| {
+        serving_from(&CIB.replace("<nvpair", recheck), |cib| {
+            edit::defaults::set(cib, "migration-threshold", "");
+            edit::defaults::set(cib, "failure-timeout", timeout);
+        })
+    };
+    for (timeout, failing, places) in
+        [("", "start web", &["n1"][..]), ("0", "start web", &[]), ("", "start web on n1", &["n2"])]
+    {
+        let mut sim = bare(timeout);
+        sim.codes.insert(failing, 1);
+        fail(&mut sim, 1);
+        sim.codes.clear();
+        sim.run(EXPIRY_MS + 60_000);
+        assert_eq!(runs_on(&sim, "web"), places, "{timeout} {failing}");
+    }
+}
+
+#[test]
 fn only_the_failure_timeout_of_an_operator_moves_a_running_service() {
     let crash = |sim: &mut Sim| drop(fail(sim, 3));
     for (leave, timeout, place) in [
