@@ -3,15 +3,18 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_base::text::listed;
 use lockstep_engine::constraint::matches_pattern;
 use lockstep_engine::parse::{Document, ElementId, is_attribute_name};
 
 use super::difference::DRBD_CONSTRAINT;
 use super::id::new_id;
-use super::runtime::AGENTS_SUFFIXES;
+use super::nvpairs::Pairs;
 use super::{hold, meta, resource, section, update, with_parents};
+use crate::command_line::CommandLine;
+use crate::known_agents::{self, Fact};
 use crate::orders::SECRET;
 
 /// The new names of resources, by their old ones.
@@ -20,9 +23,6 @@ pub type Names = BTreeMap<String, String>;
 /// How the ids of moves and bans begin. The name of their resource follows.
 const MOVES: [&str; 5] =
     ["cli-prefer-rule-", "cli-prefer-expr-", "cli-prefer-lifetime-end-", "cli-prefer-", "cli-ban-"];
-
-/// The ends of the transient attributes of the agent pgsql. Rules place addresses by them.
-const OF_PGSQL: [&str; 4] = ["-status", "-receiver-status", "-master-baseline", "-xlog-loc"];
 
 /// Why a resource cannot get a name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -79,19 +79,49 @@ pub fn divided_by_pattern<'c>(cib: &'c Document, old: &str, new: &str) -> Option
     cib.id(locations.find(|e| cib.attr(*e, "rsc-pattern").is_some_and(divides))?)
 }
 
+/// Why the agent of a primitive needs the present name, although it may find the service under another one.
+pub(crate) fn agents_objection(cib: &Document, id: &str, is_running: bool) -> Option<String> {
+    let primitive = resource(cib, id)?;
+    let kind = update::agent(cib, primitive).filter(|agent| agent.class == "ocf")?.kind;
+    let holders = || with_parents(cib, primitive).chain(update::template(cib, primitive));
+    let given = BTreeSet::from_iter(holders().flat_map(|e| update::given(cib, e)));
+    let value_of = |name: &str| holders().find_map(|e| Pairs::parameters(e).get(cib, name));
+    known_agents::facts_with(&kind, value_of).find_map(|fact| match fact {
+        Fact::NamesData(names) => {
+            let unset = names.iter().filter(|name| !given.contains(**name));
+            let unset = Vec::from_iter(unset.map(|name| (*name).to_owned()));
+            (!unset.is_empty()).then(|| {
+                format!(
+                    "{kind} derives {} from the name, so its data would get another identity. First set the values that \
+                     are in use",
+                    listed(&unset)
+                )
+            })
+        }
+        Fact::StateUnderName if is_running => {
+            let disable = CommandLine::new("lockstep resource disable").arg(id).arg("--wait");
+            Some(format!("{kind} needs the name while the service runs. Stop it first: {disable}"))
+        }
+        _ => None,
+    })
+}
+
 /// Returns the new names of the attributes and options in which the agent of a renamed resource keeps its state.
 pub(crate) fn agents_attributes<'n>(
     cib: &Document,
     [old, new]: [&'n str; 2],
 ) -> impl Fn(&str) -> Option<String> + use<'n> {
-    let is_pgsql = update::agent_of(cib, new).is_some_and(|agent| agent.kind == "pgsql");
+    let facts = update::agent_of(cib, new).map(|agent| known_agents::facts(&agent.kind));
+    let own = facts.into_iter().flatten().flat_map(|fact| match fact {
+        Fact::Attributes(ends) => *ends,
+        _ => &[],
+    });
+    let ends = Vec::from_iter(own.copied().chain(known_agents::replication_suffixes()));
     move |name| {
         if name.strip_prefix("master-") == Some(old) {
             return Some(format!("master-{new}"));
         }
-        let is_known =
-            |end: &&str| AGENTS_SUFFIXES.contains(end) || is_pgsql && OF_PGSQL.contains(end);
-        Some(format!("{new}{}", name.strip_prefix(old).filter(is_known)?))
+        Some(format!("{new}{}", name.strip_prefix(old).filter(|end| ends.contains(end))?))
     }
 }
 

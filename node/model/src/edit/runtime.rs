@@ -9,11 +9,7 @@ use super::difference::{DRBD_CONSTRAINT, is_promotion_score};
 use super::id::new_id;
 use super::nvpairs::Pairs;
 use super::{is_promotable, is_true, resource, section};
-
-/// How the names of attributes and options begin or end in which well-known agents track their replication.
-const AGENTS_PREFIXES: [&str; 2] = ["hana_", "lpa_"];
-pub(super) const AGENTS_SUFFIXES: [&str; 4] =
-    ["-data-status", "_REPL_INFO", "-safe-to-bootstrap", "-last-committed"];
+use crate::known_agents::{REPLICATION_PREFIXES, replication_suffixes};
 
 /// The attributes by which an operator takes a node out of service.
 pub const NODE_MODES: [&str; 2] = ["standby", "maintenance"];
@@ -22,8 +18,8 @@ pub const NODE_MODES: [&str; 2] = ["standby", "maintenance"];
 pub fn belongs_to_agent(cib: &Document, e: ElementId) -> bool {
     let is_agents = |name: &str| {
         is_promotion_score(name)
-            || AGENTS_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-            || AGENTS_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+            || REPLICATION_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+            || replication_suffixes().any(|suffix| name.ends_with(suffix))
     };
     let owner = || Some(cib.name(cib.parent(cib.parent(e)?)?));
     match cib.name(e) {

@@ -3,7 +3,9 @@
 //! The cluster takes twins for two services. The stop of one makes the other fail, and they may run on two nodes. The
 //! same holds for a moment if one takes over what the other gives up, because nothing orders their restarts.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv6Addr;
 
 use lockstep_base::text::listed;
 use lockstep_engine::parse::{Document, ElementId};
@@ -11,14 +13,16 @@ use lockstep_engine::parse::{Document, ElementId};
 use super::nvpairs::Pairs;
 use super::{meta, update};
 use crate::edit;
-use crate::known_agents::Fact;
+use crate::known_agents::{self, Fact};
 use crate::metadata::Metadata;
 use crate::orders::AgentName;
 
-/// The parameters that name the thing of an agent which would otherwise use the name of its resource.
-const NAMING: [&str; 3] = ["name", "pidfile", "state"];
+/// Stands for the parameters of a shared set.
+const SHARED: &str = "id-ref";
 
 type Parameters<'c> = BTreeSet<(&'c str, &'c str)>;
+/// The parameters that identify what a resource owns, each value in its usual spelling.
+type Thing<'c> = BTreeSet<(&'c str, Cow<'c, str>)>;
 
 /// A resource that a change makes the twin of another one.
 pub struct Twin {
@@ -59,7 +63,7 @@ pub fn new_twins(
     let mut twins = Vec::new();
     for peers in by_agent.values().filter(|all| all.len() > 1 && all.iter().any(is_changed)) {
         let unique = unique(&peers[0].agent);
-        let mut by_thing: BTreeMap<Parameters<'_>, Vec<&Owner<'_>>> = BTreeMap::new();
+        let mut by_thing: BTreeMap<Thing<'_>, Vec<&Owner<'_>>> = BTreeMap::new();
         for (thing, owner) in peers.iter().filter_map(|one| Some((one.thing(&unique)?, one))) {
             by_thing.entry(thing).or_default().push(owner);
         }
@@ -92,7 +96,7 @@ pub fn new_twins(
 }
 
 /// Names no values, because they may be secrets.
-fn words(twin: &Owner<'_>, other: &str, thing: &Parameters<'_>, may_be_renamed: bool) -> String {
+fn words(twin: &Owner<'_>, other: &str, thing: &Thing<'_>, may_be_renamed: bool) -> String {
     let Owner { id, agent, .. } = twin;
     let names = Vec::from_iter(thing.iter().map(|(name, _)| (*name).to_owned()));
     let same =
@@ -127,7 +131,7 @@ fn owners(cib: &Document) -> impl Iterator<Item = Owner<'_>> {
                 parameters.extend(Pairs::parameters(holder).values(cib));
                 let sets = cib.children_named(holder, "instance_attributes");
                 let shared = sets.flat_map(|set| cib.subtree(set));
-                parameters.extend(shared.filter_map(|e| Some(("id-ref", cib.attr(e, "id-ref")?))));
+                parameters.extend(shared.filter_map(|e| Some((SHARED, cib.attr(e, "id-ref")?))));
             }
         }
         Some(Owner { id: cib.id(element)?, element, agent, parameters, is_disabled })
@@ -135,21 +139,69 @@ fn owners(cib: &Document) -> impl Iterator<Item = Owner<'_>> {
 }
 
 impl<'c> Owner<'c> {
-    /// The parameters that say what it owns. `None` if its name may say that.
+    /// What it owns. `None` if its name may say that.
+    fn thing(&self, unique: &[String]) -> Option<Thing<'c>> {
+        let key = self.known_key().or_else(|| self.guessed_key(unique))?;
+        Some(key.into_iter().map(|(name, value)| (name, usual_spelling(value))).collect())
+    }
+
+    /// The key of an agent for which the table has one.
+    fn known_key(&self) -> Option<Parameters<'c>> {
+        let parts = self
+            .facts()
+            .find_map(|fact| if let Fact::Owns(parts) = fact { Some(parts) } else { None })?;
+        let mut key = self.given(|name| parts.iter().any(|(part, _)| *part == name));
+        for (name, default) in parts.iter().filter(|(name, _)| self.value_of(name).is_none()) {
+            // A shared set may have the part.
+            key.extend(self.given(|name| name == SHARED));
+            key.extend((!default.is_empty()).then_some((*name, *default)));
+        }
+        (!key.is_empty()).then_some(key)
+    }
+
+    /// The key by the agent's meta-data, or else all parameters.
     ///
     /// The unique parameters only count together: many agents call each part of a compound key unique.
-    fn thing(&self, unique: &[String]) -> Option<Parameters<'c>> {
-        let is_ocf = self.agent.class == "ocf";
-        let is_named = is_ocf && Fact::NamedByResource.holds_for(&self.agent.kind);
-        let is_key =
-            |name: &str| unique.iter().any(|it| it == name) || is_named && NAMING.contains(&name);
-        let mut key = self.parameters.clone();
-        key.retain(|(name, value)| is_key(name) && !value.is_empty());
+    fn guessed_key(&self, unique: &[String]) -> Option<Parameters<'c>> {
+        let naming = self.facts().find_map(|fact| {
+            if let Fact::NamedByResource(names) = fact { Some(names) } else { None }
+        });
+        let key = self.given(|name| {
+            unique.iter().any(|it| it == name) || naming.is_some_and(|all| all.contains(&name))
+        });
         if !key.is_empty() {
             return Some(key);
         }
-        let is_unknown = is_ocf && self.parameters.is_empty() && unique.is_empty();
-        (!is_named && !is_unknown).then(|| self.parameters.clone())
+        let is_unknown =
+            self.agent.class == "ocf" && self.parameters.is_empty() && unique.is_empty();
+        (naming.is_none() && !is_unknown).then(|| self.parameters.clone())
+    }
+
+    fn facts(&self) -> impl Iterator<Item = Fact> {
+        let facts = known_agents::facts_with(&self.agent.kind, |name| self.value_of(name));
+        facts.filter(|_| self.agent.class == "ocf")
+    }
+
+    /// The selected parameters that have values.
+    fn given(&self, is_wanted: impl Fn(&str) -> bool) -> Parameters<'c> {
+        self.parameters
+            .iter()
+            .copied()
+            .filter(|(name, value)| is_wanted(name) && !value.is_empty())
+            .collect()
+    }
+
+    fn value_of(&self, wanted: &str) -> Option<&'c str> {
+        self.given(|name| name == wanted).first().map(|(_, value)| *value)
+    }
+}
+
+/// Gives each IPv6 address and each folder one spelling.
+fn usual_spelling(value: &str) -> Cow<'_, str> {
+    match value.parse::<Ipv6Addr>() {
+        Ok(address) => address.to_string().into(),
+        Err(_) if value.starts_with('/') => value.trim_end_matches('/').into(),
+        Err(_) => value.into(),
     }
 }
 
@@ -207,6 +259,48 @@ mod tests {
         }
         let spellings = [("systemd:nginx", ""), ("service:nginx.service", "")];
         assert_eq!(twins(&spellings[..1], &spellings), 1);
+    }
+
+    #[test]
+    fn the_table_identifies_the_things_of_common_agents() {
+        for (kind, common, one, other, count) in [
+            ("Filesystem", "device = /dev/a, fstype = xfs", "", "options = noatime", 1),
+            ("Filesystem", "device = /dev/a, fstype = xfs", "directory = /a", "directory = /b", 1),
+            ("Filesystem", "device = tmpfs, fstype = tmpfs", "directory = /a", "directory = /b", 0),
+            (
+                "Filesystem",
+                "device = /dev/a, fstype = btrfs",
+                "directory = /a",
+                "directory = /b",
+                0,
+            ),
+            ("Filesystem", "device = n:/a, fstype = nfs", "directory = /a", "directory = /a/", 1),
+            ("pgsql", "pgdata = /a", "", "logfile = /b", 1),
+            ("pgsql", "", "pgdata = /a", "pgdata = /b", 0),
+            ("mysql", "", "log = /a", "datadir = /var/lib/mysql/", 1),
+            ("LVM-activate", "vgname = a", "", "activation_mode = exclusive", 1),
+            ("LVM-activate", "vgname = a", "lvname = a", "lvname = b", 0),
+            ("IPaddr2", "", "ip = 2001:db8::10", "ip = 2001:DB8:0::10", 1),
+            ("iscsi", "target = a", "portal = a", "portal = b", 0),
+            ("db2", "instance = a", "", "dbpartitionnum = 1", 0),
+            ("db2", "instance = a", "", "dbpartitionnum = 0", 1),
+            ("Route", "destination = default", "table = 1", "table = 2", 0),
+            ("dnsupdate", "hostname = a", "", "type = AAAA", 0),
+        ] {
+            let (agent, all) = (
+                format!("ocf:heartbeat:{kind}"),
+                [one, other].map(|own| format!("{common}, {own}")),
+            );
+            let both = [(&*agent, &*all[0]), (&*agent, &*all[1])];
+            let unique = |_: &AgentName| {
+                ["destination", "hostname", "instance", "target"].map(String::from).into()
+            };
+            assert_eq!(
+                new_twins(Some(&cib(&both[..1])), &cib(&both), unique).len(),
+                count,
+                "{both:?}"
+            );
+        }
     }
 
     #[test]

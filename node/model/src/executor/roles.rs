@@ -25,6 +25,11 @@ impl Executor {
         self.roles.insert(resource.clone(), role);
     }
 
+    /// Whether the latest result of a resource has shown a primary.
+    pub fn is_promoted(&self, resource: &str) -> bool {
+        self.roles.get(resource) == Some(&KnownRole::Promoted)
+    }
+
     /// The known roles, including those that orders under way may bring about.
     pub(super) fn known_roles(&self) -> Roles {
         let mut roles = self.roles.clone();

@@ -2,6 +2,7 @@
 
 use lockstep_model::checks::{Demand, NameTrial, TRIED};
 use lockstep_model::executor::Executor;
+use lockstep_model::orders::ResultCode;
 use tokio::sync::watch;
 
 use super::relay::Relay;
@@ -29,20 +30,22 @@ impl NameTrials {
         self.demands.wait_for(is_new).await.ok()?.trial.clone()
     }
 
-    /// Probes the services that run here, and answers with those that were not found.
+    /// Probes the services that run here, and answers with those that were not found in their roles.
     pub(super) fn begin(&mut self, trial: NameTrial, core: &Executor, agents: Agents) {
         self.latest = Some(trial.id);
-        let probes = trial
-            .names
-            .iter()
-            .filter_map(|(old, new)| Some((old.clone(), core.probe_as(old, new)?)));
+        let probes = trial.names.iter().filter_map(|(old, new)| {
+            Some((old.clone(), core.is_promoted(old), core.probe_as(old, new)?))
+        });
         let probes = Vec::from_iter(probes);
         let (node, relay) = (core.identity().node.clone(), self.relay.clone());
         tokio::spawn(async move {
             let mut missed = NameTrial { id: trial.id, names: Default::default() };
-            for (old, probe) in probes {
+            for (old, is_promoted, probe) in probes {
                 let new = probe.resource.clone();
-                if !agents.run(probe, Run::by_hand()).await.is_running() {
+                let outcome = agents.run(probe, Run::by_hand()).await;
+                if !outcome.is_running()
+                    || is_promoted && outcome.code.effective() == ResultCode::OK
+                {
                     missed.names.insert(old, new);
                 }
             }

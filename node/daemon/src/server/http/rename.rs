@@ -77,7 +77,8 @@ async fn attempt(
     let (core, asked) = (&guarded.core, names.clone());
     let checked = core.ask(move |view| {
         let cluster = view.cluster();
-        cluster.check_rename(&asked).map(|tried| (tried, cluster.epoch(), cluster.index()))
+        let tried = cluster.check_rename(&asked)?;
+        cluster.check_agents_of_rename(&asked).map(|()| (tried, cluster.epoch(), cluster.index()))
     });
     let (tried, present, index) = checked.await.ok_or_else(stopping)?.map_err(refused)?;
     let trial = NameTrial { id: Clock::start().unix_us(), names: names.clone() };

@@ -19,7 +19,7 @@ use crate::cluster::plans::action::{changes_role, resource};
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
 use crate::edit;
-use crate::edit::rename::Names;
+use crate::edit::rename::{Names, agents_objection};
 
 impl Cluster {
     /// Whether resources could be renamed now. Returns the executors that have to try the names first, by node.
@@ -47,6 +47,16 @@ impl Cluster {
             record.online && names.keys().any(|old| self.has_service(node, old))
         });
         Ok(concerned.map(|(node, record)| (node.clone(), record.incarnation)).collect())
+    }
+
+    /// Refuses to rename a resource whose agent is known to need the name. A controller asks before it proposes a
+    /// rename. The step itself does not, because a later release may know more agents.
+    pub fn check_agents_of_rename(&self, names: &Names) -> Result<(), Refusal> {
+        let objection = names.keys().find_map(|old| {
+            let is_running = self.nodes.records.keys().any(|node| self.has_service(node, old));
+            Some(refused(old, agents_objection(&self.cib, old, is_running)?))
+        });
+        objection.map_or(Ok(()), Err)
     }
 
     pub(in crate::cluster) fn rename(

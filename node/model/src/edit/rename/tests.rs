@@ -81,3 +81,45 @@ fn a_pattern_is_in_the_way_if_it_matches_only_one_name() {
         assert_eq!(divided_by_pattern(&cib, old, new), found, "{old} to {new}");
     }
 }
+
+/// The primitive `db` with these parameters, and a node with an attribute.
+fn with_agent(kind: &str, parameters: &str, attribute: &str) -> Document {
+    let pairs = parameters.split(' ').filter_map(|pair| pair.split_once('='));
+    let pairs = pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>"));
+    let xml = format!(
+        "<cib><configuration><nodes><node><instance_attributes><nvpair name='{attribute}'/></instance_attributes></node></nodes>
+        <resources><primitive id='db' class='ocf' type='{kind}'><instance_attributes>{}</instance_attributes></primitive>
+        </resources></configuration></cib>",
+        String::from_iter(pairs)
+    );
+    Document::parse(xml.as_bytes(), &Limits::default()).unwrap()
+}
+
+#[test]
+fn the_attributes_that_an_operator_sets_for_an_agent_follow() {
+    for (kind, end) in
+        [("mysql", "_mysql_master_IP"), ("mariadb", "_mysql_master_IP"), ("redis", "-tunnel-port")]
+    {
+        let mut cib = with_agent(kind, "", &format!("db{end}"));
+        rename(&mut cib, "db", "store").unwrap();
+        assert!(cib.to_xml().contains(&format!("store{end}")), "{kind}");
+    }
+}
+
+#[test]
+fn an_agent_keeps_a_name_that_its_stop_or_its_data_needs() {
+    for (kind, parameters, is_running, why) in [
+        ("iSCSILogicalUnit", "", false, Some("scsi_id and scsi_sn")),
+        ("iSCSILogicalUnit", "scsi_id=a scsi_sn=", false, Some("derives scsi_sn")),
+        ("iSCSILogicalUnit", "scsi_id=a scsi_sn=b", true, Some("Stop it first")),
+        ("iSCSILogicalUnit", "scsi_id=a scsi_sn=b", false, None),
+        ("conntrackd", "", true, Some("Stop it first")),
+        ("podman", "reuse=TRUE", false, Some("derives name")),
+        ("podman", "reuse=true name=db", true, None),
+        ("docker", "reuse=0", false, None),
+    ] {
+        let objection = agents_objection(&with_agent(kind, parameters, "a"), "db", is_running);
+        let is_expected = objection.as_ref().map(|text| why.is_some_and(|why| text.contains(why)));
+        assert_eq!(is_expected, why.map(|_| true), "{kind} {parameters}: {objection:?}");
+    }
+}
