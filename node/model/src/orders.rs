@@ -27,6 +27,7 @@ pub use fencing::{Attempt, FENCE, Fencing, IF_LISTED, TARGET, WATCHDOG_AGENT};
 pub use fencing::{CUTS_POWER, failed_devices, fencing_device, fencing_report};
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
+pub(crate) use operation::TIMEOUT;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub(crate) use order::SWITCHING_OFF;
 pub use order::{Order, OrderKey, Report, Work};

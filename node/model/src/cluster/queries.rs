@@ -3,5 +3,5 @@
 pub(crate) mod former_relatives;
 pub(crate) mod obstacles;
 pub(super) mod pending;
-mod retirement;
+pub(crate) mod retirement;
 pub mod running;

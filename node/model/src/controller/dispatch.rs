@@ -93,12 +93,18 @@ impl Dispatch<'_> {
     fn wait_for_results(&self, synapse: u32, leading: &Leading) -> Option<Wait> {
         let transition = self.limits.transition;
         let action = transition.action(synapse);
-        if waits_for_probes(action) && transition.is_probing_for(synapse) {
-            return Some(Wait::Probes);
-        }
         if let Some(running) = leading.former_relatives.awaited_by(transition, synapse) {
             let resource = resource(transition.action(running)).unwrap_or_default().to_owned();
             return Some(Wait::FormerRelative { resource });
+        }
+        // A probe that is held back may be waiting for this action. It can only show a primary of its own resource.
+        let counts = |probe: u32| {
+            leading.former_relatives.awaited_by(transition, probe).is_none()
+                || action.to_task() == Task::Promote
+                    && resource(transition.action(probe)) == resource(action)
+        };
+        if waits_for_probes(action) && transition.probes_for(synapse).any(counts) {
+            return Some(Wait::Probes);
         }
         let builds_on_others =
             matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateTo);

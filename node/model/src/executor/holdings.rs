@@ -333,6 +333,18 @@ impl Holdings {
         }
     }
 
+    /// The other resources whose probes have found the service of this one: they have its agent and its parameters.
+    pub(super) fn aliases_of(&self, resource: &str) -> BTreeSet<String> {
+        let Some(started) = self.held.get(resource).and_then(Holding::operation) else {
+            return BTreeSet::new();
+        };
+        let others = self.all().filter_map(Holding::operation).filter(|it| it.resource != resource);
+        let aliases = others.filter(|it| {
+            it.task == "monitor" && it.agent == started.agent && own(it).eq(own(started))
+        });
+        aliases.map(|it| it.resource.clone()).collect()
+    }
+
     /// The monitor operation that asks the agent which started a resource whether it still runs.
     pub(super) fn question(&self, resource: &str) -> Option<Operation> {
         let mut operation = self.held.get(resource)?.operation()?.clone();

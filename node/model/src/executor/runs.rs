@@ -191,6 +191,7 @@ impl Executor {
             JobKind::Order(order) => match recipient {
                 Recipient::Final | Recipient::Nobody => {
                     self.repeat(now_ms, order, &outcome);
+                    self.doubt_aliases(now_ms, order);
                     self.finish(order, self.holdings.judge(order, outcome), out);
                 }
                 Recipient::Holder => self.end_question(&resource, job, outcome, out),
@@ -207,6 +208,18 @@ impl Executor {
             },
         }
         self.advance(now_ms, &resource, out);
+    }
+
+    /// After a stop, monitors the resources that have taken the same service for their own. That happens if an id is
+    /// changed, and the stop of the old one has to wait for the probe of the new one.
+    fn doubt_aliases(&mut self, now_ms: u64, order: &Order) {
+        if order.work.task() != "stop" {
+            return;
+        }
+        let aliases = self.holdings.aliases_of(order.work.resource());
+        if !aliases.is_empty() {
+            self.hasten_monitors(now_ms, |monitor| aliases.contains(&monitor.resource));
+        }
     }
 
     /// Takes in what the agent that once started a resource answered to a probe.

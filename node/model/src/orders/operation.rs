@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{FENCE, ResultCode};
 
+/// The parameter that tells an agent its timeout, in milliseconds.
+pub(crate) const TIMEOUT: &str = "CRM_meta_timeout";
+
 /// The value of a parameter that each machine reads from a secret file.
 pub const SECRET: &str = "lrm://";
 
@@ -131,7 +134,6 @@ impl Operation {
 
     /// Changes the time limit, also in the parameter that tells the agent.
     pub(crate) fn set_timeout(&mut self, timeout_ms: u64) {
-        const TIMEOUT: &str = "CRM_meta_timeout";
         self.timeout_ms = timeout_ms;
         self.parameters.retain(|(name, _)| name != TIMEOUT);
         self.parameters.push((TIMEOUT.to_owned(), timeout_ms.to_string()));

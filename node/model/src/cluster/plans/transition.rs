@@ -232,9 +232,9 @@ impl Transition {
         self.ready.released()
     }
 
-    /// Whether a probe of a synapse's service, or of a related one, is ready or under way.
-    pub(crate) fn is_probing_for(&self, synapse: u32) -> bool {
-        self.ready.has_probes_for(synapse)
+    /// The probes of a synapse's service, and of related ones, that are ready or under way.
+    pub(crate) fn probes_for(&self, synapse: u32) -> impl Iterator<Item = u32> {
+        self.ready.probes_for(synapse)
     }
 
     /// Whether any probe is ready or under way.

@@ -14,6 +14,7 @@ use super::steps::{Attempt, Steps};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::plans::action::{is_on, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
+use crate::cluster::queries::retirement;
 use crate::cluster::view::unstoppable;
 use crate::cluster::{Cluster, status};
 use crate::edit::{nvpairs, option};
@@ -69,7 +70,8 @@ impl Situation<'_> {
         if (self.has_missed_plans() || !cluster.is_configured()) && lacks_fencing(&cib, time) {
             option::set(&mut cib, "fencing-enabled", "false");
         }
-        let graph = policy.plan(&cib, cluster.planned(), time)?.graph;
+        let mut graph = policy.plan(&cib, cluster.planned(), time)?.graph;
+        retirement::amend(&mut graph, cluster, policy, &cib, time);
         let has = |task| {
             let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
             actions.any(|action| action.to_task() == task && is_on(action, node))

@@ -126,3 +126,58 @@ fn the_next_leader_keeps_the_order() {
     sim.run(2_000);
     assert_eq!(stops(&mut sim), ["app", "db", "disk"]);
 }
+
+#[test]
+fn a_replacement_is_probed_after_the_last_stop() {
+    let apart = |ids: &[&str]| primitives(ids);
+    for resources in [group, apart] {
+        let mut sim = running(&resources(&["disk", "db"]), "");
+        sim.durations_ms.insert("stop", 4_000);
+        sim.forget_operations();
+        sim.configure_as(&cib(&resources(&["volume", "pg"]), ""));
+        sim.run(3_000);
+        let operations = Vec::from_iter((0..3).flat_map(|node| sim.operations(node)));
+        assert!(operations.iter().all(|it| !it.starts_with("probe")), "{operations:?}");
+        sim.run(7_000);
+        assert_eq!((runs_on(&sim, "volume").len(), runs_on(&sim, "pg").len()), (1, 1));
+    }
+}
+
+#[test]
+fn no_stop_waits_for_a_probe_that_waits_for_it() {
+    for ids in [
+        ["volume", "db", "app"],
+        ["disk", "pg", "app"],
+        ["disk", "db", "web"],
+        ["volume", "db", "web"],
+    ] {
+        let mut sim = running(&group(&["disk", "db", "app"]), "");
+        let home = runs_on(&sim, "db").remove(0);
+        let ban = format!(r#"<rsc_location id="ban" rsc="g" node="{home}" score="-INFINITY"/>"#);
+        sim.configure_as(&cib(&group(&ids), &ban));
+        sim.run(5_000);
+        assert!(
+            ids.iter().all(|id| matches!(&runs_on(&sim, id)[..], [node] if *node != home)),
+            "{ids:?}"
+        );
+    }
+}
+
+#[test]
+fn a_node_without_a_quorum_keeps_the_order() {
+    let home = r#"<rsc_location id="home" rsc="g" node="n1" score="100"/>"#;
+    let mut sim = running(&group(&["disk", "db", "app"]), home);
+    sim.durations_ms.insert("stop", 60_000);
+    sim.configure_as(&cib("", ""));
+    sim.run(1_000);
+    sim.cut_power(&[1, 2]);
+    sim.run(10_000);
+    let mut steps = Vec::new();
+    for _ in 0..4 {
+        steps.extend(stops(&mut sim));
+        sim.run(1_000);
+    }
+    // The node repeats the stop that was under way.
+    steps.dedup();
+    assert_eq!(steps, ["app", "db", "disk"]);
+}

@@ -109,9 +109,9 @@ impl Ready {
         !self.probes.is_empty()
     }
 
-    pub(super) fn has_probes_for(&self, at: u32) -> bool {
+    pub(super) fn probes_for(&self, at: u32) -> impl Iterator<Item = u32> {
         let circle = self.circles[at as usize];
-        self.probes.range((circle, 0)..=(circle, u32::MAX)).next().is_some()
+        self.probes.range((circle, 0)..=(circle, u32::MAX)).map(|(_, probe)| *probe)
     }
 
     pub(super) fn released(&self) -> &[u32] {
