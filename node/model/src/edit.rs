@@ -54,8 +54,17 @@ pub fn is_resource(cib: &Document, e: ElementId) -> bool {
 
 /// The element of a configured resource.
 pub fn resource(cib: &Document, id: &str) -> Option<ElementId> {
-    let mut all = cib.descendants(section(cib, "resources")?);
-    all.find(|e| cib.id(*e) == Some(id) && is_resource(cib, *e))
+    resource_below(cib, section(cib, "resources")?, id)
+}
+
+/// Does not look into primitives, which have most of the elements.
+fn resource_below(cib: &Document, parent: ElementId, id: &str) -> Option<ElementId> {
+    cib.children(parent).find_map(|e| {
+        if cib.id(e) == Some(id) && is_resource(cib, e) {
+            return Some(e);
+        }
+        (cib.name(e) != "primitive").then(|| resource_below(cib, e, id))?
+    })
 }
 
 /// The group, clone or bundle that contains a resource.

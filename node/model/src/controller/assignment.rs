@@ -5,9 +5,10 @@ use lockstep_engine::task::Task;
 
 use super::fencing;
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta};
+use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta, resource};
 use crate::cluster::status;
-use crate::orders::{AgentName, FENCE, MAY_ADOPT, Operation, SENT_AS, Work};
+use crate::edit::meta;
+use crate::orders::{AgentName, FENCE, MAY_ADOPT, MAY_FALL_BACK, Operation, SENT_AS, Work};
 
 #[cfg(test)]
 mod tests;
@@ -54,6 +55,7 @@ pub fn of(action: &GraphAction, cluster: &Cluster, available: impl Fn(&str) -> b
             Some(mut operation) => {
                 operation.parameters.extend(arrival(action, cluster));
                 operation.parameters.extend(adoption(action, cluster));
+                operation.parameters.extend(fallback(action, cluster));
                 on_node(Work::Operate(operation))
             }
             None => Assignment::Impossible(format!("{} names no resource", action.key)),
@@ -80,6 +82,13 @@ fn adoption(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)>
     let (node, resource) = (executor_of(action)?, instance(action)?);
     let is_asked = is_probe(action) && status::may_adopt(cluster.cib(), node, resource);
     is_asked.then(|| (MAY_ADOPT.to_owned(), "true".to_owned()))
+}
+
+/// The parameter that lets the monitor of an unmanaged service use the parameters of its start.
+fn fallback(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> {
+    let is_monitor = action.to_task() == Task::Monitor && interval_ms(action) > 0;
+    let is_unmanaged = is_monitor && meta::is_unmanaged(cluster.cib(), resource(action)?);
+    is_unmanaged.then(|| (MAY_FALL_BACK.to_owned(), "true".to_owned()))
 }
 
 fn operation(action: &GraphAction) -> Option<Operation> {

@@ -12,6 +12,14 @@ pub fn get<'c>(cib: &'c Document, resource: ElementId, name: &str) -> Option<&'c
     Pairs::options(resource).get(cib, name)
 }
 
+/// Whether the nearest setting of `is-managed` is false: that of the resource, of a resource around it, or the default.
+pub(crate) fn is_unmanaged(cib: &Document, id: &str) -> bool {
+    let mut around = super::resource(cib, id).into_iter().flat_map(|e| super::with_parents(cib, e));
+    let own = around.find_map(|e| get(cib, e, "is-managed"));
+    own.or_else(|| super::defaults::get(cib, "is-managed"))
+        .is_some_and(|value| !super::is_true(value))
+}
+
 /// Sets a resource's own option where it is already set, otherwise in its first set without a rule.
 pub fn set(cib: &mut Document, resource: ElementId, name: &str, value: &str) {
     Pairs::options(resource).set(cib, name, value);

@@ -10,13 +10,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::orders::{
-    AgentName, FENCE, MAY_ADOPT, Operation, Order, OrderKey, Outcome, RELEASED, REMAINS, Remains,
-    Report, ResultCode, SENT_AS, SENT_FROM, Status, Work,
+    AgentName, FENCE, MAY_ADOPT, MAY_FALL_BACK, Operation, Order, OrderKey, Outcome, RELEASED,
+    REMAINS, Remains, Report, ResultCode, SENT_AS, SENT_FROM, Status, Work,
 };
 
 /// Number of plans after which a resource that does not run here is forgotten. The executor is not told when a resource is
 /// deleted. The orders for the target of a migration say again what it has to know.
 pub(super) const ABSENCE_KEPT: u64 = 1_000;
+
+/// The parameter that belongs to a monitor, and not to its resource.
+const CHECK_LEVEL: &str = "OCF_CHECK_LEVEL";
 
 /// The agents and parameters by which resources were started here, by resource.
 #[derive(Clone, Debug, Default)]
@@ -331,6 +334,23 @@ impl Holdings {
         {
             hand_over(held, probe.agent.clone(), own(probe).cloned().collect());
         }
+    }
+
+    /// Gives a monitor the parameters of the holder, if it may fall back on them and they differ. Returns whether it did.
+    pub(super) fn fall_back(&self, monitor: &mut Operation) -> bool {
+        let held = self.held.get(&monitor.resource).and_then(Holding::operation);
+        let Some(held) = held.filter(|_| monitor.parameter(MAY_FALL_BACK).is_some()) else {
+            return false;
+        };
+        let (mut parameters, former): (Vec<_>, Vec<_>) =
+            own(monitor).cloned().partition(|(name, _)| name == CHECK_LEVEL);
+        if held.agent != monitor.agent || own(held).eq(&former) {
+            return false;
+        }
+        parameters.extend(own(held).filter(|(name, _)| name != CHECK_LEVEL).cloned());
+        monitor.parameters.retain(|(name, _)| name != MAY_FALL_BACK);
+        hand_over(monitor, held.agent.clone(), parameters);
+        true
     }
 
     /// The other resources whose probes have found the service of this one: they have its agent and its parameters.

@@ -176,12 +176,16 @@ impl Executor {
         let Some(running) = self.running.remove(&run) else {
             return;
         };
-        let Running { job, resource, started_at_ms, cut, recipient, .. } = running;
+        let Running { mut job, resource, started_at_ms, cut, recipient, .. } = running;
         if let Some(lane) = self.lanes.get_mut(&resource) {
             lane.running = None;
         }
         outcome.exec_ms = now_ms.saturating_sub(started_at_ms);
         outcome.queue_ms = started_at_ms.saturating_sub(job.queued_at_ms);
+        if cut.is_none() && !outcome.has_found_service() && self.fall_back(&mut job) {
+            self.ask_again(&resource, job);
+            return self.advance(now_ms, &resource, out);
+        }
         match &job.what {
             _ if cut == Some(Cut::Cancelled) => self.end_cancelled(&job, out),
             // A run that ended by itself before the kill has a result.
@@ -208,6 +212,16 @@ impl Executor {
             },
         }
         self.advance(now_ms, &resource, out);
+    }
+
+    /// Lets a monitor that has missed its service use the parameters of the start from now on, if it may.
+    fn fall_back(&mut self, job: &mut Job) -> bool {
+        let monitor = match &mut job.what {
+            JobKind::Order(Order { work: Work::Operate(operation), .. }) => Some(operation),
+            JobKind::Repeat(key) => self.repeats.get_mut(key).map(|repeat| &mut repeat.operation),
+            JobKind::Order(_) | JobKind::Look(_) => None,
+        };
+        monitor.is_some_and(|monitor| self.holdings.fall_back(monitor))
     }
 
     /// After a stop, monitors the resources that have taken the same service for their own. That happens if an id is

@@ -24,6 +24,10 @@ pub const SENT_AS: &str = "CRM_meta_migrated_as";
 /// The parameter of a probe that an operator has asked for. The configured agent and parameters may take the service over.
 pub(crate) const MAY_ADOPT: &str = "CRM_meta_lockstep_may_adopt";
 
+/// The parameter of the monitor of an unmanaged service. No restart follows a change of its parameters, so the monitor
+/// returns to those of the start if the new ones miss the service.
+pub(crate) const MAY_FALL_BACK: &str = "CRM_meta_lockstep_may_fall_back";
+
 /// The agent and parameters with which a resource is running.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, Serialize, Deserialize)]
 pub struct Remains {

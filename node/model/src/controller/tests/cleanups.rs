@@ -233,3 +233,39 @@ fn a_managed_resource_is_not_released() {
     clean_up(&mut sim, Some("db"), true);
     assert!(!runs_on_n1(&sim));
 }
+
+#[test]
+fn an_unmanaged_service_that_its_new_parameters_miss_is_watched_with_the_old_ones() {
+    let unmanaged = r#"<meta_attributes id="u"><nvpair id="v" name="is-managed" value="false"/></meta_attributes><operations>"#;
+    let web = r#"<primitive id="web" class="ocf" provider="x" type="Web"/>"#;
+    let together = r#"<rsc_colocation id="c" rsc="web" with-rsc="db" score="INFINITY"/>"#;
+    let settle = |sim: &mut Sim| {
+        for _ in 0..5 {
+            loop {
+                if let Some((node, order, _)) =
+                    sim.find_agent(|_, it| it.parameter("password") == Some("new"))
+                {
+                    sim.end(&node, &order, 7);
+                } else if !sim.play_one() {
+                    break;
+                }
+            }
+            sim.pass_time(2_000);
+        }
+    };
+    let mut sim = started(&cib("", &[DB, web].concat(), together), &[]);
+    let changed = DB.replace("old", "new").replace("<operations>", unmanaged) + web;
+    sim.configure_as(&cib("", &changed, together));
+    settle(&mut sim);
+    let what = Cleanup { resource: Some("db".into()), everything: true, ..Cleanup::default() };
+    sim.propose(Command::Cleanup { what });
+    settle(&mut sim);
+    sim.restart_executor("n1", 2);
+    settle(&mut sim);
+    let has_failed = |sim: &Sim| sim.leading().cluster().cib().to_xml().contains("fail-count-db");
+    assert_eq!((nodes_with(&sim, "stop web"), has_failed(&sim)), (vec![], false));
+
+    sim.services.remove(&("n1".into(), "db".into()));
+    settle(&mut sim);
+    assert!(has_failed(&sim));
+}
