@@ -18,7 +18,7 @@ use lockstep_daemon::api::types::Status;
 use lockstep_node::cli::local_cluster::ports::free;
 use table::Real;
 
-use crate::harness::{program_path, skip, wait_for};
+use crate::harness::{agents_with, program_path, skip, wait_for};
 
 /// Shell commands that prepare the node's namespace: an interface for addresses, and mounts of its
 /// own where agents leave their traces.
@@ -321,19 +321,74 @@ fn primitive(agent: &Real) -> String {
     }
 }
 
+/// Whether agents can get namespaces of their own. Says why not.
+fn has_namespaces() -> bool {
+    if !rustix::process::geteuid().is_root() {
+        skip("real agents: only root may make namespaces and mounts");
+        return false;
+    }
+    let mut try_namespaces = Command::new("unshare");
+    try_namespaces.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", "true"]);
+    let works = try_namespaces.output().is_ok_and(|output| output.status.success());
+    if !works {
+        skip("real agents: this machine gives no namespaces");
+    }
+    works
+}
+
+/// A daemon that works in a folder, and needs a second to save its data when it is told to end.
+const LEDGER: &str = r#"#!/bin/sh
+cd "$OCF_RESKEY_folder"
+case "$1" in
+start)
+  setsid -f sh -c 'cd mount; trap "sleep 1 && echo saved >books && cp books ..; rm ../pid; exit" TERM
+    echo $$ >../pid; while :; do sleep 0.1; done' >/dev/null 2>&1
+  until [ -s pid ]; do sleep 0.1; done;;
+stop) kill "$(cat pid)"; while [ -e pid ] && kill -0 "$(cat pid)"; do sleep 0.1; done;;
+monitor) [ -e pid ] || exit 7;;
+*) exit 3;;
+esac
+"#;
+
+/// The stop of `Filesystem` kills the processes that still use the mount.
+#[test]
+#[ignore = "for .ci/long-tests"]
+fn long_a_deleted_service_saves_its_data_before_its_file_system_stops() {
+    let (folder, agents) = (tempfile::tempdir().unwrap(), agents_with("Ledger", LEDGER));
+    let disk =
+        table::real_agents(folder.path()).into_iter().find(|it| it.agent == "Filesystem").unwrap();
+    if let Some(why) = obstacle(&disk) {
+        return skip(&format!("ocf:heartbeat:Filesystem: {why}"));
+    }
+    if !has_namespaces() {
+        return;
+    }
+    for part in ["lib", "resource.d/heartbeat"] {
+        std::os::unix::fs::symlink(Path::new("/usr/lib/ocf").join(part), agents.path().join(part))
+            .unwrap();
+    }
+    let resources = format!(
+        r#"<group id="app">{}<primitive id="ledger" class="ocf" provider="test" type="Ledger">
+        <instance_attributes id="l"><nvpair id="l-f" name="folder" value="{}"/></instance_attributes></primitive></group>"#,
+        primitive(&disk),
+        folder.path().display()
+    );
+    let host = Host::start(&resources, Some(agents.path()), true);
+    host.until_is("ledger", "started");
+    host.tells(
+        "cibadmin",
+        &["--replace", "--scope", "resources", "--xml-text", "<resources/>"],
+        "",
+    );
+    host.until("the unmount", |_| !host.inside(&disk.evidence));
+    assert_eq!(std::fs::read_to_string(folder.path().join("books")).unwrap(), "saved\n");
+}
+
 /// Start, promote, monitor, demote and stop, in a cluster, with agents that do real work.
 #[test]
 #[ignore = "for .ci/long-tests"]
 fn long_real_agents_run_full_cycles() {
-    if !rustix::process::geteuid().is_root() {
-        skip("real agents: only root may make namespaces and mounts");
-        return;
-    }
-    let mut try_namespaces = Command::new("unshare");
-    try_namespaces.args(["--net", "--mount", "sh", "-c", PREPARE, "sh", "true"]);
-    let tried = try_namespaces.output();
-    if !tried.is_ok_and(|output| output.status.success()) {
-        skip("real agents: this machine gives no namespaces");
+    if !has_namespaces() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();

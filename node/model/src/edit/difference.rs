@@ -123,6 +123,16 @@ impl Difference {
         (self.before.is_none() && self.after.is_none()).then_some(&self.id)
     }
 
+    /// The primitives that a resource had before the change, if this object contained the resource.
+    pub(crate) fn former_members(&self, id: &str) -> Option<BTreeSet<String>> {
+        self.before.as_ref().filter(|xml| xml.contains(id))?;
+        let [Some(before), _] = self.sides() else { return None };
+        let resource = before
+            .subtree(before.root())
+            .find(|e| super::is_resource(&before, *e) && before.id(*e) == Some(id))?;
+        Some(super::primitives(&before, resource).into_iter().map(str::to_owned).collect())
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.before.iter().chain(&self.after).map(String::len).sum()
     }

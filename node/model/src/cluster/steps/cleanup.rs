@@ -6,7 +6,7 @@
 //! - That probe may hand the service to the configured agent and parameters, if it is unmanaged or cannot be stopped.
 //!   Any other service is about to be restarted with them.
 //! - If no probe can follow, a [suspicion](Cluster::drop_suspicion) ends.
-//! - A deleted resource in maintenance is released, if the refresh names it.
+//! - A deleted resource in maintenance is released, if the refresh names it, or its former group or clone.
 
 #[cfg(test)]
 mod tests;
@@ -26,8 +26,8 @@ use crate::cluster::status::{
     self, Entry, Presence, attributes, base_name, configured_primitives, erase_entries, failures,
     owned_names,
 };
-use crate::cluster::view::left_behind::unmanaged_places;
-use crate::edit::{self, is_true};
+use crate::cluster::view::left_behind::{is_in_maintenance, unmanaged_places};
+use crate::edit;
 use crate::orders::RELEASED;
 
 impl Cluster {
@@ -97,7 +97,9 @@ impl Cluster {
         }
         let wanted = match &what.resource {
             Some(id) => Some(
-                primitives_of(&self.cib, id).ok_or_else(|| Refusal::UnknownResource(id.clone()))?,
+                primitives_of(&self.cib, id)
+                    .or_else(|| self.deleted_members(id))
+                    .ok_or_else(|| Refusal::UnknownResource(id.clone()))?,
             ),
             None => None,
         };
@@ -108,6 +110,21 @@ impl Cluster {
                 && wanted.as_ref().is_none_or(|wanted| wanted.contains(base_name(resource)))
         });
         Ok(places)
+    }
+
+    /// The primitives that were deleted with a group or clone. `None` if no node knows any of them.
+    fn deleted_members(&self, id: &str) -> Option<BTreeSet<String>> {
+        let differences = self.changelog().iter().rev().flat_map(|change| &*change.differences);
+        let mut members = differences
+            .filter(|it| it.section == "resources")
+            .find_map(|it| it.former_members(id))?;
+        let configured = configured_primitives(&self.cib);
+        let known = known(&self.cib);
+        members.retain(|member| {
+            !configured.contains(&**member)
+                && known.iter().any(|(_, name)| base_name(name) == member)
+        });
+        (!members.is_empty()).then_some(members)
     }
 
     fn end_cleanup(&mut self, what: &Cleanup, mut cleaned: Vec<What>, news: &mut Vec<What>) {
@@ -121,10 +138,8 @@ impl Cluster {
 
     /// Whether a resource is deleted, and the cluster leaves its service alone on a node.
     fn may_release(&self, node: &str, resource: &str) -> bool {
-        let is_in_maintenance = status::option(&self.cib, "maintenance-mode").is_some_and(is_true)
-            || attributes::permanent(&self.cib, node, "maintenance").is_some_and(is_true);
         let mut open = self.plans.transition.iter().flat_map(|plan| plan.open_actions());
-        is_in_maintenance
+        is_in_maintenance(&self.cib, node)
             && self.nodes.is_online(node)
             && !self.nodes.configured_or_implied(&self.cib).contains(base_name(resource))
             // The services of a remote node or guest would be released with it.

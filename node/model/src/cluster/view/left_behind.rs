@@ -10,7 +10,8 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::plans::policy::guarded;
-use crate::cluster::status::{self, base_name};
+use crate::cluster::status::{self, attributes, base_name};
+use crate::edit::is_true;
 
 /// The attribute of a history that only shows a primary because the role is unknown.
 pub(in crate::cluster) const ASSUMED_PRIMARY: &str = "lockstep-assumed-primary";
@@ -49,6 +50,12 @@ pub fn all(cib: &Document) -> Vec<LeftBehind<'_>> {
         running.map(move |(name, _)| LeftBehind { node, service: base_name(name) })
     };
     departed.flat_map(of_node).collect()
+}
+
+/// Whether the cluster leaves all services of a node alone, even those of deleted resources.
+pub fn is_in_maintenance(cib: &Document, node: &str) -> bool {
+    status::option(cib, "maintenance-mode").is_some_and(is_true)
+        || attributes::permanent(cib, node, "maintenance").is_some_and(is_true)
 }
 
 /// The members whose fencing waits for the end of maintenance mode.
