@@ -58,6 +58,21 @@ const REDIS: Package = Package {
     files: &["/etc/redis.conf", "/etc/redis/redis.conf"],
 };
 
+/// Daemons that agents or their tools start on demand, and that then serve the whole machine.
+pub const SHARED_DAEMONS: [&str; 11] = [
+    "aardvark-dns",
+    "dmeventd",
+    "epmd",
+    "iscsid",
+    "lvmpolld",
+    "mdmon",
+    "multipathd",
+    "rpc.statd",
+    "rpcbind",
+    "saphostexec",
+    "saposcol",
+];
+
 /// How the attributes begin in which the agents of SAP HANA track their replication. They lack the resource's name.
 pub(crate) const REPLICATION_PREFIXES: [&str; 2] = ["hana_", "lpa_"];
 

@@ -8,16 +8,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use lockstep_base::process::Process;
+use lockstep_model::known_agents::SHARED_DAEMONS;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use super::logins::session_in;
 
 /// Number of bits that the kernel's process ids have at most.
 const ID_BITS: u32 = 22;
-
-/// Daemons that tools such as `mount` start on demand, and that then serve the whole machine.
-const SHARED_DAEMONS: [&str; 7] =
-    ["dmeventd", "iscsid", "lvmpolld", "mdmon", "multipathd", "rpc.statd", "rpcbind"];
 
 /// What the processes of one run have in common.
 pub(super) struct Origin {
