@@ -19,10 +19,22 @@ pub const CUTS_POWER: &str = "lockstep-cuts-power";
 /// The meta attribute of a fence device by which an operator says whether its status "off" is always true.
 pub(crate) const EXACT_STATUS: &str = "lockstep-exact-status";
 
+const LEFT_OFF: &str = " stays off";
+
 /// The text with which an executor reports a successful fencing. The log and snapshots contain it,
 /// and [`fencing_device`] reads the device from it, so its form stays the same.
 pub fn fencing_report(action: &str, target: &str, device: &str) -> String {
     format!("{action} of {target} by {device}")
+}
+
+/// The part of a report that says that a device has failed to switch its target on again.
+pub fn left_off_report(device: &str) -> String {
+    format!("{device}{LEFT_OFF}")
+}
+
+/// The devices that have a [`left_off_report`] in the report of a fencing.
+pub(crate) fn devices_left_off(report: &str) -> impl Iterator<Item = &str> {
+    report.split(", ").filter_map(|part| part.strip_suffix(LEFT_OFF))
 }
 
 /// The first device that fenced a node, according to the [`fencing_report`] about it. The action can be another

@@ -7,6 +7,7 @@ use lockstep_engine::Severity;
 use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::explain::{NodeExplanation, NodeFact, Why};
 use lockstep_model::cluster::fencing::cause::FencingCause;
+use lockstep_model::cluster::fencing::records::FencingRecord;
 use lockstep_model::cluster::nodes::unsteady;
 use lockstep_model::cluster::view::left_behind;
 use lockstep_model::cluster::{attributes, status};
@@ -27,7 +28,25 @@ pub(super) fn add(seen: &Seen<'_>, past: &Past, overview: &mut Overview) {
             }
             overview.problems.push(problem.at(&node.node));
         }
+        overview.problems.extend(lost_supply(&node.node, past));
     }
+}
+
+/// A node whose latest fencing has left one of its outlets off. It may run on with the other one.
+fn lost_supply(name: &str, past: &Past) -> Option<Problem> {
+    let fencing =
+        past.fencings_of(name).rfind(|it| it.is_off()).filter(|it| it.may_have_cost_a_supply())?;
+    let problem = Problem::new(Severity::Warning, format!("{name} may lack a power supply"))
+        .because(&format!("{} did not switch it on again after its fencing", left_off(fencing)?))
+        .advised("switch that outlet on. Then end this warning:")
+        .helped_by(CommandLine::new("stonith_admin --cleanup --history").arg(name));
+    Some(Problem { since: Some(fencing.at), ..problem.at(name) })
+}
+
+/// The devices that have not switched a fenced node on again, in words.
+fn left_off(fencing: &FencingRecord) -> Option<String> {
+    let devices = Vec::from_iter(fencing.left_off().map(str::to_owned));
+    (!devices.is_empty()).then(|| listed(&devices))
 }
 
 fn about(seen: &Seen<'_>, node: &NodeExplanation, past: &Past) -> Option<Problem> {
@@ -256,9 +275,15 @@ fn absent(seen: &Seen<'_>, name: &str, past: &Past) -> Problem {
     if past.had_bad_disk(fencing) {
         problem = problem.continued("; its disk had refused writes, and needs a repair first");
     }
-    if fencing.action == "off" {
-        problem = problem.advised(format!("to bring it back, switch {name} on. Then, there:"));
+    let left_off = left_off(fencing);
+    if let Some(devices) = &left_off {
+        problem = problem.continued(&format!("; {devices} did not switch it on again"));
     }
+    // The cluster does not learn the result of an `on` in the background.
+    let unless_on =
+        if fencing.action == "off" || left_off.is_some() { "" } else { " if it is off" };
+    problem =
+        problem.advised(format!("to bring it back, switch {name} on{unless_on}. Then, there:"));
     if let Some(resource) = past.promoted_before(fencing) {
         problem = problem.advised(format!(
             "{resource} was promoted there, so its data may need a repair first. To bring the node back, on {name}:"

@@ -275,6 +275,34 @@ fn a_lost_node_that_cannot_be_fenced_is_an_error_with_the_way_out() {
 }
 
 #[test]
+fn an_outlet_that_a_fencing_has_left_off_is_named() {
+    let lines = |state, detail: &str| {
+        let (target, action) = ("n2".to_owned(), "reboot".to_owned());
+        let fencing = FencingRecord {
+            at: NOW - 60,
+            target,
+            action,
+            by: None,
+            succeeded: true,
+            detail: detail.to_owned(),
+        };
+        Told { n2: ("", state), ..Told::default() }.lines(&[fencing]).join("\n")
+    };
+    // A fencing deletes the history, so another element gets that.
+    let gone = r#"in_ccm="0" crmd="0" join="down" expected="down"/><node_state id="9""#;
+    let alone = "reboot of n2 by left, left stays off";
+    assert!(
+        lines(gone, alone)
+            .contains("left did not switch it on again → to bring it back, switch n2 on.")
+    );
+    assert!(!lines(HERE, alone).contains("left"));
+    assert!(
+        lines(HERE, "reboot of n2 by board, left stays off")
+            .contains("n2 may lack a power supply: left did not")
+    );
+}
+
+#[test]
 fn a_failed_stop_that_waits_for_a_fencing_names_its_service() {
     let history = failed("stop", 1, "busy").replace("n1", "n2");
     let problems = Told { device: "", history_of_n2: &history, ..Told::default() }.problems(&[]);

@@ -13,7 +13,7 @@ use crate::cluster::event::What;
 use crate::cluster::nodes::Nodes;
 use crate::cluster::plans::Plans;
 use crate::cluster::status;
-use crate::orders::{fencing_device, fencing_devices};
+use crate::orders::{devices_left_off, fencing_device, fencing_devices};
 
 /// The detail in the history of fencings for a node that an operator confirmed as down.
 pub(crate) const CONFIRMED: &str = "confirmed by an operator";
@@ -74,6 +74,16 @@ impl FencingRecord {
     /// The device that did it, if one did.
     pub fn device(&self) -> Option<&str> {
         fencing_device(&self.detail, &self.target)
+    }
+
+    /// The devices that have failed to switch the target on again.
+    pub fn left_off(&self) -> impl Iterator<Item = &str> {
+        devices_left_off(&self.detail).filter(|_| self.succeeded)
+    }
+
+    /// Whether the target can return while such a device is still off, because the fencing has used another one, too.
+    pub fn may_have_cost_a_supply(&self) -> bool {
+        self.left_off().any(|off| fencing_devices(&self.detail, &self.target).any(|it| it != off))
     }
 }
 

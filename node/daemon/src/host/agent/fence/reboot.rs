@@ -22,8 +22,13 @@ const LIBRARY_PARAMETER: &str = "disable_timeout";
 const REBOOT_ACTION: &str = "pcmk_reboot_action";
 /// The line that the library prints if `off` had nothing to do.
 const ALREADY_OFF: &str = "Success: Already OFF";
+/// The output of a reboot whose `on` has failed.
+pub(super) const LEFT_OFF: &str = "on has failed";
 /// The longest time for which an `on` in the background keeps other actions from its device.
 const TURN_OF_ON: Duration = Duration::from_secs(5);
+
+/// A device has failed to switch a fenced machine on again.
+pub(super) struct LeftOff;
 
 impl Fence {
     /// Whether a device's reboot is replaced by the two steps. An operator's choice of action or method stays.
@@ -52,20 +57,31 @@ impl Fence {
         let mut first = operation.clone();
         first.parameters.push((REBOOT_ACTION.into(), "off".into()));
         let off = self.switch(&first, "reboot", target, run).await;
-        if off.code == ResultCode::OK && !stays_off(operation, &off) {
-            self.switch_on(operation, run).await;
+        if off.code == ResultCode::OK
+            && !stays_off(operation, &off)
+            && self.switch_on(operation, run).await.is_err()
+        {
+            return off.with_output(LEFT_OFF.as_bytes());
         }
         off
     }
 
     /// Switches a fenced machine on again, in the background if that is safe. It is not for an outlet: another node may
     /// share that, and its fencing begins when this one has ended.
-    pub(super) async fn switch_on(self: &Arc<Self>, operation: &Operation, run: &Run) {
+    pub(super) async fn switch_on(
+        self: &Arc<Self>,
+        operation: &Operation,
+        run: &Run,
+    ) -> Result<(), LeftOff> {
         if switches_machines(&operation.agent.kind) {
             tokio::spawn(self.clone().switch_on_aside(operation.clone(), run.order.clone()));
+            Ok(())
         } else {
             let target = operation.parameter(TARGET).unwrap_or_default();
-            log_failure(operation, self.switch(operation, "on", target, run).await);
+            let on = self.switch(operation, "on", target, run).await;
+            let result = if on.code == ResultCode::OK { Ok(()) } else { Err(LeftOff) };
+            log_failure(operation, on);
+            result
         }
     }
 

@@ -9,11 +9,11 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_model::orders::{
     Attempt, Device, Fencing, IF_LISTED, Operation, Outcome, ResultCode, Status, TARGET,
-    fencing_report,
+    fencing_report, left_off_report,
 };
 
 use super::Fence;
-use super::reboot::stays_off;
+use super::reboot::{LEFT_OFF, stays_off};
 use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
 use crate::host::agent::ocf::complete_reason;
@@ -88,6 +88,9 @@ impl Fence {
         if outcome.code == ResultCode::OK {
             let action = if stays_off(operation, &outcome) { "off" } else { action };
             outcome.reason = fencing_report(action, target, &operation.resource);
+            if outcome.output == LEFT_OFF {
+                outcome.reason = [outcome.reason, left_off_report(&operation.resource)].join(", ");
+            }
         } else if outcome.reason.is_empty() {
             // No line is marked as an error. The last one may be any command that the agent ran.
             outcome.reason =
@@ -176,6 +179,12 @@ impl Fence {
         if concerned.is_empty() { level.iter().collect() } else { concerned }
     }
 
+    /// Switches a device on again, if it is meant to. Returns the part of the report that tells of a failure.
+    async fn restore(self: &Arc<Self>, on: &Operation, run: &Run) -> Option<String> {
+        let has_failed = self.gives_back(on).await && self.switch_on(on, run).await.is_err();
+        has_failed.then(|| left_off_report(&on.resource))
+    }
+
     /// Fences with one device after the other.
     pub(in crate::host::agent) async fn carry_out(
         self: &Arc<Self>,
@@ -185,6 +194,8 @@ impl Fence {
     ) -> Outcome {
         let mut failures: Vec<String> = Vec::new();
         let mut last = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::NoFenceDevice, "");
+        // The `on` of each device that a failed level has switched off.
+        let mut owed: Vec<&Operation> = Vec::new();
         for level in &fencing.levels {
             let mut done = Vec::new();
             let mut left_off = Vec::new();
@@ -198,7 +209,7 @@ impl Fence {
                         continue;
                     }
                     if self.reboots_in_steps(operation).await {
-                        self.switch_on(operation, &run).await;
+                        done.extend(self.restore(operation, &run).await);
                         continue;
                     }
                 }
@@ -207,7 +218,17 @@ impl Fence {
                 let outcome = self.fence(operation, delay_ms, &run, at_rest).await;
                 let succeeded = outcome.code == ResultCode::OK;
                 done.extend(succeeded.then(|| outcome.reason.clone()));
-                left_off.extend(stays_off(operation, &outcome).then_some(&operation.resource));
+                done.extend(
+                    (!succeeded && !required).then(|| left_off_report(&operation.resource)),
+                );
+                if stays_off(operation, &outcome) {
+                    left_off.push(&operation.resource);
+                } else if succeeded && owed.iter().all(|it| it.resource != operation.resource) {
+                    let on = level
+                        .iter()
+                        .find(|it| !it.required && it.operation.resource == operation.resource);
+                    owed.extend(on.map(|it| &it.operation));
+                }
                 if !succeeded {
                     let device = &operation.resource;
                     tracing::warn!(device, order = run.order, reason = outcome.reason, "failed");
@@ -225,6 +246,10 @@ impl Fence {
                 }
             }
             if !failed {
+                owed.retain(|on| level.iter().all(|it| it.operation.resource != on.resource));
+                for on in owed {
+                    done.extend(self.restore(on, &run).await);
+                }
                 // The cluster reads the devices from this report, so it is not shortened like other reasons.
                 let reason = done.join(", ");
                 return Outcome { reason, ..Outcome::new(ResultCode::OK, Status::Done, "") };

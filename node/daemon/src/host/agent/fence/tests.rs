@@ -219,7 +219,8 @@ async fn only_the_usual_reboot_of_the_library_is_taken_in_steps() {
         let shed = Shed::new(actions, parameters);
         shed.put("on", "no\n");
         let outcome = shed.fence("fence_a", "reboot", &[own, ("pcmk_on_retries", "1")]).await;
-        assert_eq!(outcome.reason, "reboot of n2 by device-a");
+        let rest = if expected == "off on" { ", device-a stays off" } else { "" };
+        assert_eq!(outcome.reason, format!("reboot of n2 by device-a{rest}"));
         let calls = shed.calls();
         let called =
             calls.iter().filter_map(|call| call.split(' ').next()?.strip_prefix("action="));
@@ -497,6 +498,45 @@ fn level(steps: &[(&str, &str, (&str, &str), bool)]) -> Fencing {
         required,
     });
     Fencing { lane: "fencing n2".into(), levels: vec![steps.collect()] }
+}
+
+#[tokio::test]
+async fn the_outlet_of_a_failed_level_is_switched_on_after_the_fencing_or_reported() {
+    let (first, second, board) =
+        (("pcmk_host_map", "n2:1"), ("pcmk_host_map", "n2:2"), ("pcmk_host_map", "n2:3"));
+    for (refusals, rest) in [("", ""), ("no\nno\n", ", device-a stays off")] {
+        let shed = Shed::new("on off reboot", "plug");
+        std::fs::copy(shed.path("fence_a"), shed.path("fence_c")).unwrap();
+        shed.put("stuck", "2\n");
+        shed.put("on", refusals);
+        let mut fencing = level(&[
+            ("fence_a", "off", first, true),
+            ("fence_b", "off", second, true),
+            ("fence_a", "on", first, false),
+            ("fence_b", "on", second, false),
+        ]);
+        fencing.levels.extend(level(&[("fence_c", "reboot", board, true)]).levels);
+        let outcome = shed.agents.fence(fencing, quiet()).await;
+        assert_eq!(outcome.reason, format!("reboot of n2 by device-c{rest}"));
+        let last = shed.calls().pop().unwrap();
+        assert!(last.contains("action=on") && last.contains("plug=1"), "{last}");
+    }
+}
+
+#[tokio::test]
+async fn a_reboot_reports_the_failure_of_an_on_that_it_has_waited_for() {
+    let shed = Shed::new("on off reboot", "disable_timeout");
+    shed.put("on", "no\nno\nno\nno\n");
+    let alone = level(&[("fence_a", "reboot", LISTED, true)]);
+    assert_eq!(
+        shed.agents.fence(alone, quiet()).await.reason,
+        "reboot of n2 by device-a, device-a stays off"
+    );
+    let split = level(&[("fence_a", "off", LISTED, true), ("fence_a", "on", LISTED, false)]);
+    assert_eq!(
+        shed.agents.fence(split, quiet()).await.reason,
+        "off of n2 by device-a, device-a stays off"
+    );
 }
 
 #[tokio::test]
