@@ -139,6 +139,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "monitors that keep the parameters of the start",
+        page: "reference/agents.md#resource-agents",
+        source: "node/model/src/executor/holdings.rs",
+        benefit: "an unmanaged service does not fail because its parameters were changed",
+        harm: "a wrong new value only shows once the service is managed again",
+        switch: NONE,
+        is_compared: false,
+    },
+    Improvement {
         name: "retirement",
         page: "pacemaker/differences.md#differences-in-controllers",
         source: "node/model/src/cluster/queries/retirement.rs",
