@@ -232,6 +232,8 @@ pub enum Effect {
     TwoMachines { node: String },
     /// The progress of `no-quorum-policy` on this node has changed.
     WithoutQuorum(WithoutQuorum),
+    /// This controller begins to apply `no-quorum-policy` to a worker or a remote node.
+    StopsWorker { node: String },
     /// Ask the group whether this controller may continue without those that it cannot reach.
     PrepareTakeOver {
         /// Whether to continue even if that may lose something.
@@ -560,6 +562,7 @@ impl Controller {
                 self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);
                 self.dismiss_without_plan(&mut out);
+                self.act_for_workers(now, &mut out);
             }
         }
         self.understands(self.cluster.versions().level())?;

@@ -282,7 +282,12 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "tenures.rs",
         "Excuse::UnguardedConfirmed",
     ),
-    ("Workers have no `no-quorum-policy`.", Limit, "check/lives.rs", "check_stopped"),
+    (
+        "A worker need not follow `no-quorum-policy`, because it may reach no controller that can act for it.",
+        Limit,
+        "check/lives.rs",
+        "check_stopped",
+    ),
     (
         "Controllers may give up a restored backup after a time.",
         Limit,

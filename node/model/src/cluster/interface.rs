@@ -22,6 +22,7 @@ use super::occupancy::Occupancy;
 use super::plans::action::{is_on, meta};
 use super::plans::agreement::Agreement;
 use super::plans::history::{Endings, History};
+use super::plans::policy::Reached;
 use super::plans::transition::Transition;
 use super::status::{self, base_name, fencing_request};
 use super::steps::expiry::next_expiry;
@@ -342,6 +343,11 @@ impl Cluster {
     /// Whether a node is reached through a connection that the cluster starts and stops.
     pub fn is_remote(&self, node: &str) -> bool {
         self.nodes.is_remote(node)
+    }
+
+    /// Whether a node is a guest, or the container of a bundle.
+    pub(crate) fn runs_in_resource(&self, node: &str) -> bool {
+        self.nodes.remote.get(node).is_some_and(|how| *how != Reached::Remote)
     }
 
     /// The connection to a remote node or guest, if it is started.

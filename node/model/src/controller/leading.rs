@@ -401,6 +401,7 @@ impl Controller {
         match message {
             FromExecutor::SignedOff(said) => self.executor_leaves(now, connection, said),
             _ if self.heard_of_fencing(now, &message, out)
+                || self.heard_of_worker(now, connection, &message)
                 || self.heard_without_quorum(now, &message) => {}
             _ => self.heard_as_leader(now, connection, message, out),
         }

@@ -2,7 +2,7 @@
 //! or all of them if the node leaves ([`super::departure`]).
 //!
 //! Without a quorum, a controller does not know what the others decide. So it only acts on its own
-//! node. It plans on its last state, and its own executor carries out the stops and demotions of
+//! node, and on [`workers`] without a leader. It plans on its last state, and its own executor carries out the stops and demotions of
 //! that plan, in order. It waits a while first, because an election is not a loss of quorum. What a
 //! plan would only move stays in place, because no other node could be told to start it. Half of
 //! the controllers first try to continue without the others ([`super::take_over`]). Nothing is stopped
@@ -27,6 +27,7 @@ mod plan;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod workers;
 
 use std::collections::BTreeSet;
 
@@ -35,6 +36,7 @@ use lockstep_base::moment::Moment;
 use self::inquiry::{Answer, Inquiry};
 use self::plan::Situation;
 use self::steps::{Attempt, Steps};
+use self::workers::Workers;
 use super::forecast::resets_without_quorum;
 use super::health::PAUSE_IS_KNOWN_MS;
 use super::take_over::TakeOver;
@@ -101,6 +103,7 @@ pub(super) struct QuorumLost {
     deferred_until_ms: u64,
     /// Whether other nodes' executors were released, if that was necessary.
     has_released: bool,
+    workers: Workers,
 }
 
 /// Whether enough controllers answer for an election.
@@ -294,15 +297,16 @@ impl Controller {
     /// Whether `no-quorum-policy` has this node reset. It spares a node that has had no quorum since its start, which
     /// would be reset after every boot, and the last nodes of a cluster that is stopped in order.
     fn does_policy_fence(&self) -> bool {
-        let cib = self.cluster.cib();
-        let is_missing = |node: &String| {
-            self.own_node.as_ref() != Some(node)
-                && !self.is_connected(node)
-                && status::is_expected(cib, node)
-        };
         resets_without_quorum(&self.cluster)
             && self.has_had_quorum
-            && self.cluster.nodes().keys().any(is_missing)
+            && self.cluster.nodes().keys().any(|node| self.is_missing(node))
+    }
+
+    /// Whether another node is out of reach, and has not left in order.
+    fn is_missing(&self, node: &String) -> bool {
+        self.own_node.as_ref() != Some(node)
+            && !self.is_connected(node)
+            && status::is_expected(self.cluster.cib(), node)
     }
 
     /// The orders to send now. Reports the end of the steps.
@@ -487,6 +491,7 @@ impl QuorumLost {
             take_over: TakeOver::default(),
             deferred_until_ms: 0,
             has_released: false,
+            workers: Workers::new(),
         }
     }
 

@@ -28,7 +28,7 @@ pub enum ToExecutor {
         /// The last committed report.
         upto: u64,
     },
-    /// From this node's own controller, which has no quorum: monitor, demote or stop this resource,
+    /// From a controller without a quorum, to its own node or to a worker: monitor, demote or stop this resource,
     /// leave, or fence a node to take over from it. Ignored while another leader is followed.
     /// Repeated until it is answered.
     Alone { order: Order },

@@ -18,6 +18,8 @@ pub(crate) struct OrderChecks {
     unrecorded: BTreeMap<String, Process>,
     /// The executors that were told to demote and stop all their services.
     dismissed: BTreeSet<Process>,
+    /// The machines that have been without a vote. Any controller may take them for workers.
+    voteless: BTreeSet<MachineId>,
 }
 
 impl OrderChecks {
@@ -32,6 +34,10 @@ impl OrderChecks {
         self.ordered.entry(key.to_string()).or_default().push((machine, term, heard));
     }
 
+    pub(crate) fn lack_votes(&mut self, machines: impl Iterator<Item = MachineId>) {
+        self.voteless.extend(machines);
+    }
+
     /// An order of a controller without quorum arrives.
     pub(crate) fn arrives_alone(
         &mut self,
@@ -39,12 +45,15 @@ impl OrderChecks {
         controller: Option<MachineId>,
         order: &Order,
     ) -> Result<(), (&'static str, String)> {
-        // Or what a quorum is given up for: to switch off those who would be part of it.
-        // And it may ask what runs, and leave.
-        let less =
-            matches!(order.work.task(), "stop" | "demote" | "monitor" | "leave" | FENCE | REMAINS);
+        let is_own = controller == Some(machine);
+        let is_allowed = match order.work.task() {
+            "stop" | "demote" | "monitor" | REMAINS => is_own || self.voteless.contains(&machine),
+            // A take-over switches off the controllers that would be part of the quorum.
+            "leave" | FENCE => is_own,
+            _ => false,
+        };
         let key = order.key.to_string();
-        if !less || controller != Some(machine) {
+        if !is_allowed {
             let what = format!("n{} is to do {key} without quorum: {order:?}", machine + 1);
             return Err(("4 (without quorum only less, and only here)", what));
         }

@@ -198,6 +198,9 @@ impl World {
                 self.passes(moments::Moment::TakeOver, machine, None);
                 note!(self, "controller {} has {nodes:?} fenced", machine + 1);
             }
+            Effect::StopsWorker { node } => {
+                note!(self, "controller {} applies no-quorum-policy to {node}", machine + 1);
+            }
             Effect::NotTakenOver { reason } => {
                 note!(self, "controller {} stays alone: {reason}", machine + 1);
             }

@@ -155,6 +155,8 @@ impl World {
     }
 
     fn core_has_members(&mut self, machine: MachineId, index: u64, members: &Members) {
+        let lacks_vote = |at: &MachineId| !members.voters.contains(&(*at as u64 + 1));
+        self.checks.orders.lack_votes((0..self.machines.len()).filter(lacks_vote));
         if let Some(controller) = self.controller(machine) {
             controller.inbox.push_back(Input::Members { index, voters: members.voters.clone() });
             if !members.is_joint() {

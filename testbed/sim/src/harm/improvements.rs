@@ -256,6 +256,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "stopping workers",
+        page: "operate/troubleshooting.md#when-quorum-is-lost",
+        source: "node/model/src/controller/quorum_lost/workers.rs",
+        benefit: "a worker in the minority stops its services before it is fenced",
+        harm: "they also stop if the majority is dead, and nothing would have replaced them",
+        switch: "`no-quorum-policy=freeze`",
+        is_compared: false,
+    },
+    Improvement {
         name: "moves without bans",
         page: "operate/everyday.md",
         source: "node/model/src/operation/relocation.rs",

@@ -443,6 +443,9 @@ impl Core {
                 nodes = nodes.join(" "),
                 "quorum LOST: fencing the missing controllers, to continue without them"
             ),
+            Effect::StopsWorker { node } => {
+                tracing::warn!(node, "no quorum: applying no-quorum-policy to a worker");
+            }
             Effect::NotTakenOver { reason } => {
                 tracing::error!(reason, "this node cannot go on without the others yet");
             }

@@ -21,7 +21,7 @@ use crate::edit::{nvpairs, option};
 use crate::orders::tenure::Services;
 use crate::orders::{Inventory, KnownRole, Roles};
 
-/// What a controller without a quorum knows about its node.
+/// What a controller without a quorum knows about its node, or about a worker.
 pub(super) struct Situation<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) node: &'a str,
@@ -119,7 +119,7 @@ impl Situation<'_> {
         services
     }
 
-    fn has_missed_plans(&self) -> bool {
+    pub(super) fn has_missed_plans(&self) -> bool {
         self.inventory.is_some_and(|all| all.newest_transition > self.cluster.planned())
     }
 

@@ -1,6 +1,7 @@
 //! Tests `no-quorum-policy`.
 
 mod obstacles;
+mod workers;
 
 use std::sync::Arc;
 
