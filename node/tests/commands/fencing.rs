@@ -129,3 +129,31 @@ fn the_status_never_recommends_or_hides_disabled_fencing() {
         "{told}"
     );
 }
+
+#[test]
+fn no_end_of_the_maintenance_disturbs_a_node_that_pacemaker_still_runs() {
+    let cluster = TestCluster::new(&["n1"], &["n2"], &power(""));
+    cluster.ok("cibadmin --query >before.xml && lockstep option set maintenance-mode=true");
+    cluster.ok(r#"cibadmin --create --scope nodes --xml-text '<node id="3" uname="n3"/>'"#);
+    cluster.ok("crm_attribute --node n3 --name lockstep-under-pacemaker --update true");
+    cluster.ends("lockstep option unset maintenance-mode", 107, "Pacemaker runs on n3");
+    for door in [
+        "lockstep option set maintenance-mode=false --force",
+        "crm_attribute --name maintenance-mode --delete",
+        "lockstep config replace before.xml --force",
+        "crm_attribute --name startup-fencing --update false",
+        "crm_attribute --name fencing-enabled --update false",
+    ] {
+        cluster.ok(door);
+        cluster.ok("lockstep resource create db ocf:lockstep:Dummy --force");
+        cluster.ok("crm_resource --wait");
+        cluster.ends("stonith_admin --history n3 --verbose", 0, "0 events found");
+        assert!(!cluster.runs("db", "n1") && !cluster.runs("db", "n2"), "{door}");
+        cluster.prints("lockstep status", "The migration from Pacemaker waits for n3");
+        cluster.omits("lockstep status", "is down");
+    }
+    cluster.ok("crm_attribute --name fencing-enabled --update true");
+    cluster.ok("mkdir n3 && touch n3/lockstep.toml && lockstep node fence n3 --wait");
+    cluster.ok("crm_attribute --node n3 --name lockstep-under-pacemaker --delete");
+    cluster.ok("lockstep resource wait db");
+}

@@ -31,6 +31,7 @@ mod tickets;
 mod unfenced;
 mod unwatched;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::text::listed;
@@ -217,6 +218,7 @@ pub fn problems(cib: &Document, now: Timestamp, fencings: &[FencingRecord]) -> V
 
 /// All current problems, explained by what happened earlier.
 pub(crate) fn overview(cib: &Document, now: Timestamp, past: &Past) -> Overview {
+    let cib = &*lockstep_model::cluster::status::pacemaker::in_force(Cow::Borrowed(cib));
     let found = guarded(|| {
         let cluster = Cluster::read(cib, now).ok()?;
         let decided = cluster.decide_with_ledger(cib, now);

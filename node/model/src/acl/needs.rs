@@ -9,6 +9,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 
 use crate::cluster::nodes::hidden_attributes::HIDDEN;
+use crate::cluster::status::pacemaker;
 use crate::edit::runtime::{NODE_MODES, belongs_to_agent};
 use crate::edit::{self, update};
 
@@ -60,7 +61,7 @@ pub(super) struct Needs {
 
 /// Whether an attribute is the node's own affair. Its standby and its maintenance are the operator's.
 pub fn is_own_attribute(own_node: &str, node: &str, name: &str) -> bool {
-    node == own_node && !NODE_MODES.contains(&name)
+    node == own_node && !NODE_MODES.contains(&name) && name != pacemaker::MARK
 }
 
 /// Whether agents read an element that the outline lacks: private attributes, capacities, or the name of a primary.

@@ -10,6 +10,7 @@ pub mod failures;
 pub(crate) mod fencing_request;
 mod history;
 mod node;
+pub mod pacemaker;
 mod presence;
 pub mod recurring;
 mod renaming;

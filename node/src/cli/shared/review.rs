@@ -1,6 +1,7 @@
 //! Looks at a change before it takes effect: shows it for `--dry-run`, refuses it if it causes a fencing, asks if other
 //! services would stay down, and applies `drill-policy`.
 
+mod hazards;
 mod left_behind;
 mod reserve;
 mod wording;
@@ -28,6 +29,7 @@ use lockstep_model::edit::protection;
 use lockstep_model::operation::{Retirement, Step, Steps};
 use lockstep_model::policy::{self, Engine};
 
+pub(crate) use self::hazards::refuse_hazards;
 pub(crate) use self::wording::{effects, text, whole_text};
 use super::arguments::Target;
 use super::confirm::{Unattended, has_terminal};
@@ -277,6 +279,11 @@ pub(crate) fn check_protection([before, after]: [&Document; 2]) -> Outcome {
     protection::objection(before, after).map_or(Ok(()), |why| Err(Failure::new(Exit::Config, why)))
 }
 
+/// The refusal of a change whose harm is foreseen.
+fn refused(why: &str) -> Failure {
+    Failure::new(Exit::NotSafe, format!("{why}\nNothing was changed. --force applies it anyway."))
+}
+
 /// Fails as a change would without a quorum.
 fn require_quorum(live: &Live) -> Outcome {
     if live.is_file() {
@@ -342,13 +349,9 @@ impl Change<'_> {
             live.fencings().foresee(nodes);
             return Ok(());
         }
-        let why = left_behind::danger(self.before, self.after).map(|why| why + "\n");
-        let message = format!(
-            "this change gets {} fenced\n{}Nothing was changed. --force applies it anyway.",
-            some_of(nodes),
-            why.unwrap_or_default()
-        );
-        Err(Failure::new(Exit::NotSafe, message))
+        let why = left_behind::danger(self.before, self.after).map(|why| format!("\n{why}"));
+        let nodes = some_of(nodes);
+        Err(refused(&format!("this change gets {nodes} fenced{}", why.unwrap_or_default())))
     }
 
     /// The part of the review that no change skips.
@@ -365,6 +368,7 @@ impl Change<'_> {
         let impact = self.impact(live, consent)?;
         let preview = Preview { reserve: impact.as_ref().map(Impact::all), ..self.predict(live)? };
         self.show(live, &preview)?;
+        refuse_hazards(live, [before, after], consent)?;
         self.refuse_fencings(live, consent, || Some(&preview))?;
         left_behind::danger(before, after).inspect(|danger| output::remark(danger));
         reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent)?;
@@ -385,6 +389,7 @@ impl Change<'_> {
             return self.dry_run(live, consent);
         }
         check_protection([before, after])?;
+        refuse_hazards(live, [before, after], consent)?;
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
         let preview = LazyCell::new(|| self.predict(live).ok());
         self.refuse_fencings(live, consent, || preview.as_ref())?;

@@ -265,6 +265,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "waiting for Pacemaker",
+        page: "pacemaker/migrate.md",
+        source: "node/model/src/cluster/status/pacemaker.rs",
+        benefit: "a migration fences no machine that Pacemaker still runs, and starts nothing beside it",
+        harm: "no failure is recovered until the last machine is migrated",
+        switch: "`migrate finish --force`",
+        is_compared: false,
+    },
+    Improvement {
         name: "moves without bans",
         page: "operate/everyday.md",
         source: "node/model/src/operation/relocation.rs",

@@ -197,14 +197,27 @@ pub(super) fn add_fencing(seen: &Seen<'_>, overview: &mut Overview) {
     overview.down.extend(waiting.into_iter().map(|name| (name, WHY.to_owned())));
 }
 
+/// The maintenance that lasts until Pacemaker runs no node any more.
+fn migration(seen: &Seen<'_>) -> Option<Problem> {
+    let nodes = Some(status::pacemaker::nodes(seen.cib)).filter(|all| !all.is_empty())?;
+    let text = format!("The migration from Pacemaker waits for {}", listed(&nodes));
+    let problem = Problem::new(Severity::Warning, text)
+        .because("until then, no service is started, stopped or watched, and no node is fenced")
+        .advised("`lockstep migrate finish` comes last. First, on each of them:")
+        .helped_by("lockstep migrate join -");
+    Some(Problem { nodes, ..problem })
+}
+
 fn cluster_wide(seen: &Seen<'_>) -> Vec<Problem> {
     let options = &seen.cluster.config.options;
-    let mut found = Vec::new();
+    let migration = migration(seen);
+    let is_in_maintenance = options.maintenance_mode && migration.is_none();
+    let mut found = Vec::from_iter(migration);
     // With one of these, the cluster recovers nothing, also if the operator has forgotten it.
     let all = || seen.cluster.state.resources.enumerate().map(|(id, _)| id);
     for (holds, name, text, why) in [
         (
-            options.maintenance_mode,
+            is_in_maintenance,
             "maintenance-mode",
             "The cluster is in maintenance",
             "no service is started, stopped or watched",

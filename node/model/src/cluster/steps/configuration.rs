@@ -37,8 +37,10 @@ impl Cluster {
         let (has_watchdogs, before) = (self.cib.has_noted_watchdogs(), self.state_for_undo());
         let devices = devices_in_use(&self.cib, &self.plans, &self.nodes);
         let selectors = selectors(&self.cib, &self.nodes);
+        let under_pacemaker = status::pacemaker::nodes(&self.cib);
         change(&mut self.cib)?;
         self.undo_if_unsafe(before)?;
+        status::pacemaker::mark(&mut self.cib.xml, &under_pacemaker);
         self.adopt_configuration(has_watchdogs, selectors);
         self.announce_configuration(news);
         outdate_unfencings(&mut self.cib, &self.plans, &self.nodes, devices);

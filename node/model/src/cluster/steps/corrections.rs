@@ -119,13 +119,15 @@ impl Cluster {
     /// 2. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
     /// 3. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
     /// 4. A failed primary that would come back empty gives way to a replica.
+    ///
+    /// Before these, a migration from Pacemaker keeps the cluster in maintenance.
     fn corrected_copy(
         &self,
         suspects: &[(String, String, Remains)],
         unfencings: &[GraphAction],
         now: Timestamp,
     ) -> Option<Document> {
-        let mut cib = Cow::Borrowed(&self.cib.xml);
+        let mut cib = status::pacemaker::in_force(Cow::Borrowed(&self.cib.xml));
         for (node, name, service) in suspects {
             self.assume_running(cib.to_mut(), node, name, service);
         }

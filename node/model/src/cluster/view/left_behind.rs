@@ -2,6 +2,7 @@
 //!
 //! Without fencing, the engine takes most such nodes for empty. So this reads their histories itself.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use lockstep_engine::Cluster;
@@ -111,6 +112,7 @@ pub(in crate::cluster) fn unmanaged_places(
     cib: &Document,
     now: Timestamp,
 ) -> Option<BTreeSet<(String, String)>> {
+    let cib = &status::pacemaker::in_force(Cow::Borrowed(cib));
     let read = guarded(|| lockstep_engine::Cluster::read(cib, now).ok()).flatten()?;
     let state = &read.state;
     let unmanaged = state.resources.enumerate().filter(|(id, resource)| {

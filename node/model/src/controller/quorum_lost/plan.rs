@@ -1,5 +1,6 @@
 //! Plans what a node without a quorum stops or demotes.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use lockstep_base::moment::Moment;
@@ -49,7 +50,8 @@ impl Situation<'_> {
         {
             return Ok(Steps::none(attempt));
         }
-        let mut cib = seen_from(cluster, node, now);
+        let cib = Cow::Owned(seen_from(cluster, node, now));
+        let mut cib = status::pacemaker::in_force(cib).into_owned();
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
         if goal == Goal::Leave {
             // First, because the state may not know this node yet.

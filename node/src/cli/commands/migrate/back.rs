@@ -92,6 +92,9 @@ fn with_departed_nodes(
 /// The configuration as the Pacemaker that has `saved` another one can read it, and newer than
 /// that.
 fn in_words_of(saved: &Document, mut cib: Document, force: bool) -> Result<Document, Failure> {
+    for node in status::pacemaker::nodes(&cib) {
+        status::attributes::set_permanent(&mut cib, &node, status::pacemaker::MARK, None);
+    }
     let schema = saved.attr(saved.root(), "validate-with");
     let schema = schema.and_then(Version::from_name).unwrap_or(Version::LATEST);
     let left_out = to_older(&mut cib, schema);

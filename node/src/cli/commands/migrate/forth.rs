@@ -4,10 +4,11 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::host::config::Timers;
 use lockstep_daemon::server::enrolment::Machine;
 use lockstep_engine::parse::Document;
+use lockstep_model::cluster::status;
 use lockstep_model::edit::option;
 
 use super::pacemaker::{Here, Pacemaker};
-use super::system::{MAINTENANCE, System, hand_over, lockstep};
+use super::system::{MAINTENANCE, System, hand_over, lockstep, unmark};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
 use super::{Failure, Outcome, adoption, is_ours, review, step};
 use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
@@ -57,7 +58,10 @@ pub(super) fn begin(force: bool, dry_run: DryRun) -> Outcome {
     let live = lockstep()?.insisting(force);
     if !live.brief_status()?.configured {
         step("it gets Pacemaker's configuration")?;
-        live.connection()?.replace(None, pacemaker.cib()?.to_xml().into_bytes())?;
+        let mut cib = pacemaker.cib()?;
+        let nodes = status::node_names(&cib);
+        status::pacemaker::mark(&mut cib, &nodes);
+        live.connection()?.replace(None, cib.to_xml().into_bytes())?;
     }
     change_over(&pacemaker, &live, &node)?;
     output::print(
@@ -98,14 +102,15 @@ fn change_over(pacemaker: &Pacemaker, live: &Live, node: &str) -> Outcome {
     let before = pacemaker.cib()?;
     hand_over(&before, live, node)?;
     Orders::here()?.keep()?;
-    end_pacemaker(&before, node)
+    end_pacemaker(live, &before, node)
 }
 
-fn end_pacemaker(cib: &Document, node: &str) -> Outcome {
+fn end_pacemaker(live: &Live, cib: &Document, node: &str) -> Outcome {
     step("Pacemaker and Corosync end here; services run on")?;
     units::stop(&PACEMAKER)?;
     units::inherit_here(&BY_PACEMAKER, &BY_LOCKSTEP)?;
     adoption::adopt(cib, node)?;
+    unmark(live, node)?;
     units::end_overlap()
 }
 
@@ -117,5 +122,6 @@ fn was_interrupted() -> bool {
 fn resume(dry_run: DryRun) -> Outcome {
     dry_run.stops_before("complete the migration of this machine; services run on")?;
     units::start(&[LOCKSTEP])?;
-    end_pacemaker(&lockstep()?.cib()?, &ConfigFile::default().read()?.node)
+    let live = lockstep()?;
+    end_pacemaker(&live, &live.cib()?, &ConfigFile::default().read()?.node)
 }

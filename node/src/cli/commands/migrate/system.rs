@@ -7,7 +7,7 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
 use lockstep_engine::parse::Document;
-use lockstep_model::cluster::status::attributes;
+use lockstep_model::cluster::status::{attributes, pacemaker};
 use lockstep_model::edit::option;
 
 use super::{Failure, Outcome, review};
@@ -41,6 +41,9 @@ impl System for Live {
     }
 
     fn maintain(&self, is_on: bool) -> Outcome {
+        if !is_on {
+            pacemaker::nodes(&self.cib()?).iter().try_for_each(|node| unmark(self, node))?;
+        }
         let changed = self.change(|cib| {
             if is_on {
                 option::set(cib, MAINTENANCE, "true")
@@ -61,6 +64,13 @@ impl System for Live {
         };
         self.set_attribute(&request).map(drop)
     }
+}
+
+/// Tells the cluster that it no longer has to wait for a node.
+pub(super) fn unmark(live: &Live, node: &str) -> Outcome {
+    let (node, name) = (node.to_owned(), pacemaker::MARK.to_owned());
+    let request = AttributeRequest { node, name, value: None, lifetime: LifetimeText::Forever };
+    live.set_attribute(&request).map(drop)
 }
 
 /// The controller of this machine, once it answers and there is a leader.

@@ -3,7 +3,7 @@
 use lockstep_base::text::listed;
 use lockstep_engine::Cluster;
 use lockstep_engine::parse::Document;
-use lockstep_model::cluster::status::has_left_in_order;
+use lockstep_model::cluster::status::{has_left_in_order, pacemaker};
 use lockstep_model::cluster::view::is_in_maintenance;
 use lockstep_model::cluster::view::left_behind::{self, Fate, LeftBehind};
 
@@ -14,17 +14,17 @@ pub(super) fn danger(cib: &Document, changed: &Document) -> Option<String> {
     dangers.reduce(|all, next| format!("{all}\n{next}"))
 }
 
+pub(super) fn ends_maintenance(cib: &Document, changed: &Document) -> bool {
+    is_in_maintenance(cib, Live::now()) && !is_in_maintenance(changed, Live::now())
+}
+
 /// Names the nodes that the end of maintenance mode would get fenced.
 fn to_nodes(cib: &Document, changed: &Document) -> Option<String> {
-    let is_set = |cib| is_in_maintenance(cib, Live::now());
-    let cluster = (is_set(cib) && !is_set(changed)).then(|| Cluster::read(cib, Live::now()))?;
+    let is_due = ends_maintenance(cib, changed) && pacemaker::nodes(cib).is_empty();
+    let cluster = is_due.then(|| Cluster::read(cib, Live::now()))?;
     let nodes = left_behind::spared_by_maintenance(&cluster.ok()?);
-    (!nodes.is_empty()).then(|| {
-        format!(
-            "Lockstep does not answer on {}, which will be fenced. During a migration, use `lockstep migrate finish`",
-            listed(&nodes)
-        )
-    })
+    (!nodes.is_empty())
+        .then(|| format!("Lockstep does not answer on {}, which will be fenced", listed(&nodes)))
 }
 
 /// One line for each such service whose fate changes.
