@@ -141,3 +141,28 @@ fn an_odd_name_of_a_node_is_quoted_in_commands_and_pictures() {
     cluster.prints("lockstep explain -x odd.xml db", r#"lockstep node online 'w$(id)"'"#);
     cluster.prints("lockstep simulate -x odd.xml -RQ -D plan.dot; cat plan.dot", r#"w$(id)\"""#);
 }
+
+/// The status code and the rest of an answer.
+fn post(cluster: &TestCluster, path: &str, body: &str) -> String {
+    let mut answer = String::new();
+    send(cluster, "POST", path, body).read_to_string(&mut answer).unwrap();
+    answer.split_once(' ').unwrap().1.to_owned()
+}
+
+#[test]
+fn a_request_that_causes_a_fencing_needs_force() {
+    let cluster = TestCluster::shop();
+    cluster.ok("lockstep resource move shop n2 --wait");
+    let managed = cluster.ok("cibadmin --query");
+    cluster.ok("lockstep node maintenance n2 --wait && lockstep node shutdown n2 --wait");
+    let ready = r#"{"node":"n2","name":"maintenance","lifetime":"forever"}"#;
+    for (path, body) in [("/v1/config", &*managed), ("/v1/attribute?force=false", ready)] {
+        let answer = post(&cluster, path, body);
+        assert!(answer.starts_with("412") && answer.contains("gets n2 fenced"), "{answer}");
+    }
+    assert!(post(&cluster, "/v1/cleanup", "{}").starts_with("200"));
+    cluster.ok("lockstep resource refresh && lockstep resource wait");
+    cluster.ends("stonith_admin --history n2 --verbose", 0, "0 events found");
+    assert!(post(&cluster, "/v1/attribute?force=true", ready).starts_with("200"));
+    cluster.until("stonith_admin --history n2 --verbose | grep '1 event found'");
+}

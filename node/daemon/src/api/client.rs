@@ -294,6 +294,7 @@ impl Client {
             .method(method)
             .uri(path)
             .header("host", self.host())
+            .header(super::types::REVIEWED, "true")
             .body(Full::new(body))
             .map_err(|error| self.foreign(error.to_string()))?;
         sudo_user().map(|user| request.headers_mut().insert(super::types::SUDO_USER, user));

@@ -48,6 +48,7 @@ mod refusals;
 mod rename;
 mod restart;
 mod restricted;
+mod review;
 mod server;
 mod settings;
 mod stream;

@@ -193,6 +193,19 @@ pub(crate) fn edit(
     if is_brief { change.review_briefly(live, consent) } else { change.review(live, consent) }
 }
 
+/// The same for a repair, which is only refused if it causes a fencing. An operator is not asked about anything else.
+pub(crate) fn repair(
+    live: &Live,
+    consent: Consent,
+    repair: impl FnOnce(&mut Document) -> Outcome,
+) -> Outcome {
+    if live.is_dry_run() {
+        return edit(live, consent, repair);
+    }
+    let Some([before, after]) = edited(live, repair)? else { return Ok(()) };
+    Change { before: &before, after: &after, way: Way::AtOnce }.review_briefly(live, consent)
+}
+
 /// Reviews the shutdown or the fencing of a node. In scripts, only `drill-policy=refuse` delays a fencing.
 pub(crate) fn departure(live: &Live, node: &str, is_fenced: bool, consent: Consent) -> Outcome {
     let shut_down = |cib: &mut Document| {

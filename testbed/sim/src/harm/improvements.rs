@@ -250,7 +250,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         name: "refusing a fencing",
         page: "operate/everyday.md",
         source: "node/src/cli/shared/review.rs",
-        benefit: "no command gets a node fenced that its preview names",
+        benefit: "no command, page or request gets a node fenced that its preview names",
         harm: "a script ends with 107; each command waits for its preview",
         switch: "`--force`",
         is_compared: false,

@@ -21,7 +21,7 @@ use super::reader::Public;
 use super::server::{MAX_CIB, call, shared, stopping};
 use super::turns::{self, Sender};
 use super::{behalf, description, members, restricted, threads, unknown};
-use crate::api::types::{AttributeRequest, LifetimeText};
+use crate::api::types::{AttributeRequest, LifetimeText, REVIEWED};
 use crate::host::fabric::{Answer, Asked};
 use crate::server::driver::{Asker, CoreHandle};
 
@@ -76,8 +76,9 @@ async fn answer_as(
     });
     let behind = if asked.change { None } else { core.behind(Asker::Agent).await };
     let method = if asked.change { Method::POST } else { Method::GET };
-    let request = Request::builder().method(method).uri(&asked.path).body(Body::from(asked.body));
-    let Ok(mut request) = request else {
+    // Agents use the commands and tools.
+    let head = Request::builder().method(method).uri(&asked.path).header(REVIEWED, "true");
+    let Ok(mut request) = head.body(Body::from(asked.body)) else {
         return Answer::problem(StatusCode::BAD_REQUEST.as_u16(), "malformed request");
     };
     // Headers are not forwarded, so only the status tells an agent's tools.

@@ -6,6 +6,7 @@ use axum::body::Bytes;
 use axum::extract::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use lockstep_base::text::some_of;
 use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::command::{Command, TicketChange};
 use lockstep_model::controller::CONFIRMATION_MS;
@@ -17,6 +18,7 @@ use super::author::Changed;
 use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone};
 use super::restricted;
+use super::review::Force;
 use super::server::{problem, stopping};
 use super::unknown::Unknown;
 use crate::analysis::drill::reserve;
@@ -32,7 +34,7 @@ use crate::server::driver::{CoreHandle, SubmitError};
 ///
 /// This is much quicker than replacing a large configuration. It is refused with 412 if a fence device or a node may
 /// stop with the resource, or if a member's own `target-role` or a restart is in the way.
-#[utoipa::path(post, path = "/v1/disable", request_body = DisableRequest,
+#[utoipa::path(post, path = "/v1/disable", params(Force), request_body = DisableRequest,
     responses((status = 200, body = AppliedAnswer)))]
 pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Handled {
     let DisableRequest { resource } = read(&body)?;
@@ -58,7 +60,7 @@ pub(super) async fn disable(guarded: Guarded, body: Bytes) -> Handled {
 }
 
 /// Sets or removes a node attribute
-#[utoipa::path(post, path = "/v1/attribute", request_body = AttributeBody,
+#[utoipa::path(post, path = "/v1/attribute", params(Force), request_body = AttributeBody,
     responses((status = 200, body = AppliedAnswer)))]
 pub(super) async fn attribute(
     guarded: Guarded,
@@ -108,7 +110,7 @@ async fn check_not_held(core: &CoreHandle, request: &AttributeRequest) -> Result
 /// Clears failures
 ///
 /// The affected resources are then probed.
-#[utoipa::path(post, path = "/v1/cleanup", request_body = CleanupRequest,
+#[utoipa::path(post, path = "/v1/cleanup", params(Force), request_body = CleanupRequest,
     responses((status = 200, body = AppliedAnswer)))]
 pub(super) async fn cleanup(
     guarded: Guarded,
@@ -133,7 +135,7 @@ pub(super) async fn fail(guarded: Guarded, body: Bytes) -> Handled {
 }
 
 /// Changes a ticket
-#[utoipa::path(post, path = "/v1/ticket", request_body = TicketRequest,
+#[utoipa::path(post, path = "/v1/ticket", params(Force), request_body = TicketRequest,
     responses((status = 200, body = AppliedAnswer)))]
 pub(super) async fn ticket(
     guarded: Guarded,
@@ -225,6 +227,11 @@ pub(super) async fn apply(guarded: &Guarded, command: Command) -> Handled {
 pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
     let error = match error {
         NotDone::Denied(denied) => return restricted::refused(denied),
+        NotDone::Fences(nodes) => {
+            let text = format!("this change gets {} fenced", some_of(nodes));
+            let hint = "Nothing was changed. The parameter `force=true` applies it anyway.";
+            return problem(StatusCode::PRECONDITION_FAILED, text, Some(hint));
+        }
         NotDone::Failed(error) => error,
     };
     let code = match error {

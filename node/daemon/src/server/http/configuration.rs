@@ -38,7 +38,8 @@ use crate::server::driver::{Asker, CoreHandle, SubmitError};
 pub(super) struct Expectation {
     /// Version of the configuration to replace, for example `0.12`; by default any.
     expected: Option<String>,
-    /// Accepts the configuration even if ignored options can do damage, or two resources would own the same thing.
+    /// Accepts the configuration even if it causes a fencing, if ignored or oversized settings can do damage, or if two
+    /// resources would own the same thing.
     #[serde(default)]
     force: bool,
     /// A message for the history, of up to 1000 bytes.

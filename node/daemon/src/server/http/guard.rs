@@ -1,4 +1,4 @@
-//! The way of a request's command into the log, on which the rights of a restricted user are checked.
+//! The way of a request's command into the log, on which its sender's rights and its fencings are checked.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use lockstep_model::acl::{Denied, Rights};
 use lockstep_model::cluster::command::Command;
 use tokio::task::spawn_blocking;
 
+use super::review;
 use crate::server::driver::{CoreHandle, SubmitError};
 
 /// The rights of a request's sender, with the CIB that grants them. Requests of other senders lack this extension.
@@ -21,11 +22,14 @@ pub(super) struct Restriction {
 pub(super) struct Guarded {
     pub(super) core: CoreHandle,
     pub(super) restriction: Option<Arc<Restriction>>,
+    accepts_fencings: bool,
 }
 
 /// Why the command of a request had no effect.
 pub(super) enum NotDone {
     Denied(Denied),
+    /// It would get these nodes fenced.
+    Fences(Vec<String>),
     Failed(SubmitError),
 }
 
@@ -33,7 +37,11 @@ impl FromRequestParts<CoreHandle> for Guarded {
     type Rejection = !;
 
     async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, !> {
-        Ok(Self { core: core.clone(), restriction: parts.extensions.get().cloned() })
+        Ok(Self {
+            core: core.clone(),
+            restriction: parts.extensions.get().cloned(),
+            accepts_fencings: review::accepts_fencings(parts),
+        })
     }
 }
 
@@ -55,6 +63,12 @@ impl Guarded {
             let checked = spawn_blocking(check).await;
             let checked = checked.map_err(|_| NotDone::Failed(SubmitError::Stopping))?;
             command = checked.map_err(NotDone::Denied)?;
+        }
+        if !self.accepts_fencings {
+            let nodes = review::caused_fencings(&self.core, &command).await;
+            if !nodes.is_empty() {
+                return Err(NotDone::Fences(nodes));
+            }
         }
         self.core.submit(command).await.map_err(NotDone::Failed)
     }

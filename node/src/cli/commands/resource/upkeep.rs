@@ -6,7 +6,7 @@ use lockstep_model::edit;
 use lockstep_model::operation::Operation;
 
 use crate::cli::shared::arguments::Target;
-use crate::cli::shared::consent::Consent;
+use crate::cli::shared::consent::ForceFencing;
 use crate::cli::shared::failure::Outcome;
 use crate::cli::shared::goal::{Goal, check_all};
 use crate::cli::shared::live::Live;
@@ -29,6 +29,8 @@ pub(super) struct CleanupArgs {
     /// Interval of that operation, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 0, requires = "operation")]
     interval: u64,
+    #[command(flatten)]
+    force: ForceFencing,
     #[command(flatten)]
     then: ChangeArgs,
 }
@@ -57,12 +59,10 @@ pub(super) fn cleanup(arguments: CleanupArgs, everything: bool) -> Outcome {
         interval_ms: arguments.interval,
         everything,
     };
-    if live.is_dry_run() {
-        let operation = Operation::CleanUp(request.into());
-        return review::edit(&live, Consent::NEVER_REFUSED, |cib| {
-            operation.begin(cib, Live::now()).map(drop).map_err(|why| refusal(cib, why))
-        });
-    }
+    let operation = Operation::CleanUp(request.clone().into());
+    review::repair(&live, arguments.force.into(), |cib| {
+        operation.begin(cib, Live::now()).map(drop).map_err(|why| refusal(cib, why))
+    })?;
     let answer = live.clean_up(&request)?;
     let cleaned = answer.events.iter().filter(|event| event.kind == "cleaned");
     let cleaned: Vec<_> = cleaned.collect();

@@ -16,8 +16,8 @@ export async function ask(path, { change = null, method = change ? "POST" : "GET
 }
 
 /** Replaces the configuration by the one that a trial has shown, unless it has changed since. */
-export const applyTrial = ({ config: { cib, expected } }) =>
-  ask(`/v1/config?${new URLSearchParams({ expected })}`, { change: cib });
+export const applyTrial = ({ config: { cib, expected }, force = false }) =>
+  ask(`/v1/config?${new URLSearchParams({ expected, force })}`, { change: cib });
 
 /** The engine's answer to a question about the present cluster. */
 export const askEngine = (path, parameters) =>

@@ -36,6 +36,10 @@ export async function confirm(operation, target, to = {}) {
     if (pending !== asked) return;
     asked.trial = then;
     show(at("consequences"), lines);
+    if (then?.force) {
+      Object.assign(at("do"), { textContent: `${name} in spite of the fencing`, className: "risk" });
+      at("command").textContent = at("copy").dataset.copy += " --force";
+    }
     at("do").disabled = false;
   } catch (error) {
     if (pending === asked) show(at("consequences"), [made("li", { className: "error" }, error.message)]);

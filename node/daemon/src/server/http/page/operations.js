@@ -8,8 +8,8 @@ import { restart } from "./restart.js";
 const switched = (state) => ({
   trial: (node) => ({ [state]: node }),
   command: (node) => `lockstep node ${state} ${node}`,
-  make: async (_, { attributes }) => {
-    for (const change of attributes) await ask("/v1/attribute", { change });
+  make: async (_, { attributes, force }) => {
+    for (const change of attributes) await ask(`/v1/attribute?force=${force}`, { change });
   },
 });
 
@@ -47,7 +47,7 @@ export const OPERATIONS = {
   cleanup: {
     ...operated("cleanup"), label: "Clean up", command: (name) => `lockstep resource cleanup ${name}`,
     lasting: (name) => `the failures of ${name} are forgotten, and the cluster tries again`,
-    make: (resource) => ask("/v1/cleanup", { change: { resource } }),
+    make: (resource, { force }) => ask(`/v1/cleanup?force=${force}`, { change: { resource } }),
   },
   standby: {
     ...switched("standby"), label: "Put into standby", risk: true, undo: ["online", "End standby"],
@@ -86,11 +86,12 @@ export const OPERATIONS = {
   off: { question: (node) => `What if ${node} failed?`, trial: (node) => ({ off: node }) },
 };
 
-/** What would happen, as `lines` of a list, and the cluster `then`. */
+/** What would happen, as `lines` of a list, and the cluster `then`. That needs `force` if it causes a fencing. */
 export async function tryOut(operation, target, to) {
-  const { trial, lines } = OPERATIONS[operation];
+  const { trial, lines, make } = OPERATIONS[operation];
   if (!trial) return { lines: await lines() };
   const change = trial(target, to);
   const [then, now, preview] = await Promise.all([askEngine("/v1/what-if", change), askEngine("/v1/what-if", {}), askEngine("/v1/preview", change)]);
-  return { then, lines: consequences({ then, now, preview }, operation === "restart") };
+  const fenced = (make && preview.caused_fencings) || [];
+  return { then: { ...then, force: fenced.length > 0 }, lines: consequences({ then, now, preview, fenced }, operation === "restart") };
 }

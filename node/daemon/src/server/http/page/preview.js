@@ -19,7 +19,8 @@ function effectsOf({ effects }) {
 export function consequences(trial, isRestart) {
   const problems = (isRestart ? [] : newProblems(trial)).map(({ severity, text }) => made("li", { className: severity }, text));
   const assumptions = trial.preview.assumptions.map((text) => made("li", { className: "quiet" }, `Assumed: ${text}`));
-  return [...problems, ...effectsOf(trial.preview), ...assumptions];
+  const fencings = trial.fenced.map((node) => made("li", { className: "error" }, made("b", {}, `This gets ${node} fenced.`)));
+  return [...fencings, ...problems, ...effectsOf(trial.preview), ...assumptions];
 }
 
 /** The same for a rolling restart, machine by machine. */

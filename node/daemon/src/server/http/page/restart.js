@@ -25,7 +25,7 @@ export async function restart(resource, trial, tell) {
   tell("Starting …");
   for (let attempt = 1; ; attempt++) {
     try {
-      return await applyTrial(await askEngine("/v1/what-if", { resource, operation: "resume" }));
+      return await applyTrial({ ...await askEngine("/v1/what-if", { resource, operation: "resume" }), force: trial.force });
     } catch (error) {
       if (attempt === ATTEMPTS) throw new Error(`${resource} starts again within 5 minutes. It could not start now: ${error.message}`);
       await pause();
