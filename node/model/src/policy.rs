@@ -29,7 +29,7 @@ use crate::cluster::plans::prospects::Prospects;
 use crate::cluster::status;
 
 pub use admission::outside_own_schema;
-pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing};
+pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing, unusable};
 pub(crate) use outlook::next_nodes;
 
 /// The value of `crm-debug-origin` for results that Lockstep writes.

@@ -166,3 +166,23 @@ fn a_request_that_causes_a_fencing_needs_force() {
     assert!(post(&cluster, "/v1/attribute?force=true", ready).starts_with("200"));
     cluster.until("stonith_admin --history n2 --verbose | grep '1 event found'");
 }
+
+#[test]
+fn no_door_takes_a_parameter_that_no_agent_can_get() {
+    let cluster = TestCluster::shop();
+    let cib = cluster.ok("cibadmin --query");
+    let with_parameter = |agent: &str| {
+        let value = "x".repeat(140_000);
+        let resource = format!(
+            r#"<resources><primitive id="big" {agent}><instance_attributes id="i">
+            <nvpair id="p" name="fake" value="{value}"/></instance_attributes></primitive>"#
+        );
+        cib.replace("<resources>", &resource)
+    };
+    let large = with_parameter(r#"class="ocf" provider="lockstep" type="Dummy""#);
+    std::fs::write(cluster.path("large.xml"), &large).unwrap();
+    cluster.ends("cibadmin --replace --xml-file large.xml", 78, "an agent gets at most");
+    assert!(post(&cluster, "/v1/config", &large).starts_with("422"));
+    let device = with_parameter(r#"class="stonith" type="fence_absent""#);
+    assert!(post(&cluster, "/v1/config", &device).starts_with("200"));
+}

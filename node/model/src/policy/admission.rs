@@ -31,7 +31,7 @@ pub struct Admitted {
     pub as_given: Option<Document>,
     /// Warnings and remarks about it.
     pub notes: Vec<Note>,
-    /// Options that Lockstep ignores with possible damage. The operator has to confirm them.
+    /// Settings that Lockstep ignores with possible damage, or that no agent can get. The operator has to confirm them.
     pub harmful: Vec<Missing>,
 }
 
@@ -141,16 +141,24 @@ pub fn admit(bytes: &[u8], now: Timestamp) -> Result<Admitted, NotAdmitted> {
     });
     let in_health = guarded(|| findings_in_health(&configured, now)).unwrap_or_default();
     let mut notes: Vec<Note> = Vec::new();
-    let found = found.into_iter().chain(environment::errors(&cib));
+    let oversized = environment::errors(&cib);
+    let error =
+        |it: &Missing| Note { severity: Severity::Error, place: it.place, text: it.text.clone() };
+    let found = found.into_iter().chain(oversized.iter().map(error));
     for note in upgraded.chain(found).chain(undone).chain(misread).chain(in_health) {
         if !notes.contains(&note) {
             notes.push(note);
         }
     }
-    let harmful = missing.into_iter().filter(|missing| missing.is_harmful);
+    let harmful = missing.into_iter().chain(oversized).filter(|missing| missing.is_harmful);
     let harmful = harmful.collect();
     let as_given = upgraded_from.and_then(|from| in_own_schema(given, &cib, from));
     Ok(Admitted { cib, as_given, notes, harmful })
+}
+
+/// The settings of a configuration that Lockstep ignores, or cannot pass to an agent.
+pub fn unusable(cib: &Document) -> Vec<Missing> {
+    [support::missing(cib), environment::errors(cib)].concat()
 }
 
 fn parse(bytes: &[u8]) -> Result<Document, NotAdmitted> {

@@ -3,11 +3,10 @@
 //! Linux refuses to run a program with such an environment. Every action would fail, and a failed stop gets its node
 //! fenced.
 
-use lockstep_engine::Severity;
 use lockstep_engine::parse::{Document, ElementId};
 
-use super::Note;
 use crate::edit::{self, nvpairs, update};
+use crate::support::Missing;
 
 /// Linux's limit for the bytes of one variable (`MAX_ARG_STRLEN`).
 const MAX_VARIABLE: usize = 128 << 10;
@@ -21,8 +20,8 @@ const PREFIXES: [(&str, &str); 2] =
 /// The sections whose pairs agents get.
 const SECTIONS: [&str; 4] = ["resources", "rsc_defaults", "op_defaults", "alerts"];
 
-/// An error for each value that is too long, and for each resource whose values are too long together.
-pub(super) fn errors(cib: &Document) -> Vec<Note> {
+/// Each value that is too long, and each resource whose values are too long together.
+pub(super) fn errors(cib: &Document) -> Vec<Missing> {
     let sections = SECTIONS.into_iter().filter_map(|name| edit::section(cib, name));
     let error = |e| {
         let text = if cib.name(e) == "primitive" {
@@ -40,9 +39,15 @@ pub(super) fn errors(cib: &Document) -> Vec<Note> {
             ))
         };
         let text = text? + ": keep the data in a file on the nodes";
-        Some(Note { severity: Severity::Error, place: cib.nearest_position(e), text })
+        Some(Missing { place: cib.nearest_position(e), text, is_harmful: fails_everywhere(cib, e) })
     };
     sections.flat_map(|section| cib.descendants(section)).filter_map(error).collect()
+}
+
+/// Whether Pacemaker could not pass a setting either. It only gives an environment to OCF agents and alerts.
+fn fails_everywhere(cib: &Document, setting: ElementId) -> bool {
+    let mut around = std::iter::successors(Some(setting), |e| cib.parent(*e));
+    around.find_map(|e| update::agent(cib, e)).is_none_or(|agent| agent.class == "ocf")
 }
 
 /// The bytes of `NAME=VALUE` with its terminator; `None` unless an agent gets this pair.

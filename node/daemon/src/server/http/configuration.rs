@@ -16,7 +16,7 @@ use lockstep_model::cluster::command::{Command, Epoch};
 use lockstep_model::cluster::versions::{HOLD, is_level_held};
 use lockstep_model::cluster::{Refusal, as_patch, is_in_force, status};
 use lockstep_model::policy::{self, Admitted, NotAdmitted};
-use lockstep_model::support::{self, Missing};
+use lockstep_model::support::Missing;
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 use utoipa::IntoParams;
@@ -185,7 +185,7 @@ async fn refuse_new_harm(core: &CoreHandle, harmful: &[Missing]) -> Result<(), A
         return Ok(());
     }
     let present = core.ask(|view| view.shared_cib()).await.ok_or_else(stopping)?;
-    let known = spawn_blocking(move || support::missing(&present)).await.map_err(|_| stopping())?;
+    let known = spawn_blocking(move || policy::unusable(&present)).await.map_err(|_| stopping())?;
     let is_new = |one: &&Missing| known.iter().all(|known| known.text != one.text);
     let Some(harm) = harmful.iter().find(is_new) else {
         return Ok(());
