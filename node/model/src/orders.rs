@@ -37,7 +37,7 @@ pub(crate) use outcome::UNKILLABLE;
 pub(crate) use outcome::UNRECORDED;
 pub(crate) use outcome::shows_absence;
 pub use outcome::{Outcome, ResultCode, Status};
-pub use remains::{Inventory, REMAINS, Remains, SENT_AS, SENT_FROM};
+pub use remains::{Inventory, MAY_CLEAR, REMAINS, Remains, SENT_AS, SENT_FROM};
 pub(crate) use remains::{KnownRole, Roles, Stock};
 pub(crate) use remains::{MAY_ADOPT, MAY_FALL_BACK};
 pub(crate) use rename::RELEASED;

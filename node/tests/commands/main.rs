@@ -12,6 +12,7 @@ mod demo;
 mod documentation;
 mod drills;
 mod explain;
+mod failed_starts;
 mod fencing;
 mod file_formats;
 mod full_disk;

@@ -28,7 +28,6 @@ pub(super) use configured::{configured_primitives, ensure_remote_node, listed, o
 pub use configured::{ensure_node, interval_ms, node_id, node_names, option, recheck_interval_ms};
 pub(super) use digests::{Digests, restart_parameters};
 pub use history::failed_stops;
-pub(crate) use history::may_adopt;
 pub use history::suspects;
 pub(super) use history::{
     Entry, agent_of, entries, final_failure, histories, history_or_trace, is_cleaned_up,
@@ -36,6 +35,7 @@ pub(super) use history::{
     renew_failure, suspect,
 };
 pub use history::{failed_at, forget_resource, has_result, resource_history};
+pub(crate) use history::{may_adopt, may_clear};
 pub use node::has_left_in_order;
 pub use node::{Offline, has_connection, is_unseen, unlist};
 pub(super) use node::{

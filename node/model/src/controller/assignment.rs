@@ -8,7 +8,9 @@ use crate::cluster::Cluster;
 use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta, resource};
 use crate::cluster::status;
 use crate::edit::meta;
-use crate::orders::{AgentName, FENCE, MAY_ADOPT, MAY_FALL_BACK, Operation, SENT_AS, Work};
+use crate::orders::{
+    AgentName, FENCE, MAY_ADOPT, MAY_CLEAR, MAY_FALL_BACK, Operation, SENT_AS, Work,
+};
 
 #[cfg(test)]
 mod tests;
@@ -56,6 +58,7 @@ pub fn of(action: &GraphAction, cluster: &Cluster, available: impl Fn(&str) -> b
                 operation.parameters.extend(arrival(action, cluster));
                 operation.parameters.extend(adoption(action, cluster));
                 operation.parameters.extend(fallback(action, cluster));
+                operation.parameters.extend(clearing(action, cluster));
                 on_node(Work::Operate(operation))
             }
             None => Assignment::Impossible(format!("{} names no resource", action.key)),
@@ -89,6 +92,13 @@ fn fallback(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)>
     let is_monitor = action.to_task() == Task::Monitor && interval_ms(action) > 0;
     let is_unmanaged = is_monitor && meta::is_unmanaged(cluster.cib(), resource(action)?);
     is_unmanaged.then(|| (MAY_FALL_BACK.to_owned(), "true".to_owned()))
+}
+
+/// The parameter that lets a probe end the processes of a failed start, after an operator's cleanup.
+fn clearing(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)> {
+    let (node, resource) = (executor_of(action)?, instance(action)?);
+    let is_asked = is_probe(action) && status::may_clear(cluster.cib(), node, resource);
+    is_asked.then(|| (MAY_CLEAR.to_owned(), "true".to_owned()))
 }
 
 fn operation(action: &GraphAction) -> Option<Operation> {

@@ -28,6 +28,9 @@ pub(crate) const MAY_ADOPT: &str = "CRM_meta_lockstep_may_adopt";
 /// returns to those of the start if the new ones miss the service.
 pub(crate) const MAY_FALL_BACK: &str = "CRM_meta_lockstep_may_fall_back";
 
+/// The parameter of a probe that follows the cleanup of a managed service. It may end what a failed start has left.
+pub const MAY_CLEAR: &str = "CRM_meta_lockstep_may_clear";
+
 /// The agent and parameters with which a resource is running.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, Serialize, Deserialize)]
 pub struct Remains {

@@ -44,6 +44,11 @@ fn runs(resource: &ResourceStatus) -> bool {
     resource.active.iter().any(|active| active.role != "stopped")
 }
 
+/// Whether a resource runs, and has not failed. After a failure that blocks it, a resource still counts as running.
+fn works(resource: &ResourceStatus) -> bool {
+    resource.active.iter().any(|active| active.role != "stopped" && !active.failed)
+}
+
 fn may_lack_primary(resource: &ResourceStatus) -> bool {
     resource.parents.iter().any(|parent| parent.kind == "clone")
         && resource.active.iter().all(|active| active.role != "promoted" || active.failed)
@@ -74,7 +79,7 @@ impl Live {
 fn needs_problems(goal: Goal<'_>, status: &Status) -> bool {
     let may_be_down = |id: &str| {
         let mut named = status.resources.iter().filter(|one| one.names().any(|name| name == id));
-        named.any(|one| !runs(one) || may_lack_primary(one))
+        named.any(|one| !works(one) || may_lack_primary(one))
     };
     match goal {
         Goal::Well(_) => true,

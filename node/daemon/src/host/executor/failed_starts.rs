@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::process::Process;
-use lockstep_model::orders::{Operation, Outcome, ResultCode};
+use lockstep_model::orders::{MAY_CLEAR, Operation, Outcome, ResultCode};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -69,6 +69,11 @@ impl FailedStarts {
         let (resource, time) = (&operation.resource, time.max(LEAST_TIME));
         let failure = match (operation.task.as_str(), outcome.code.effective()) {
             ("stop", ResultCode::OK) => self.clear(resource, time).await.err(),
+            // A process that needs longer gets the time of a stop, which follows the failed probe.
+            ("monitor", ResultCode::NOT_RUNNING) if operation.parameter(MAY_CLEAR).is_some() => {
+                within(Some(time / 2), self.terminate(resource, &mut Vec::new())).await;
+                self.confirm_absence(resource, time / 2).await.err()
+            }
             ("monitor", ResultCode::NOT_RUNNING) if operation.interval_ms == 0 => {
                 self.confirm_absence(resource, time).await.err()
             }
@@ -90,15 +95,7 @@ impl FailedStarts {
     /// Sends SIGTERM to the processes, and SIGKILL after half of the time.
     async fn clear(&self, resource: &str, time: Duration) -> Result<(), Outcome> {
         let mut left = Vec::new();
-        let terminated = async {
-            left = self.left_of(resource, Vec::new()).await;
-            for process in left.iter().filter(|it| it.terminate()) {
-                tracing::warn!(resource, process = process.id, "ending what a failed start left");
-            }
-            // The processes that a daemon starts in order to shut down get no signal.
-            self.await_end(resource, &mut left, |_| ()).await;
-        };
-        if within(Some(time / 2), terminated).await.is_none() {
+        if within(Some(time / 2), self.terminate(resource, &mut left)).await.is_none() {
             let killed = async {
                 left = self.left_of(resource, left.clone()).await;
                 self.await_end(resource, &mut left, |it| _ = it.kill()).await;
@@ -110,6 +107,16 @@ impl FailedStarts {
         }
         self.failed.change(|all| all.retain(|it| it.resource != resource));
         Ok(())
+    }
+
+    /// Sends SIGTERM to the processes, and waits until none is `left`.
+    async fn terminate(&self, resource: &str, left: &mut Vec<Process>) {
+        *left = self.left_of(resource, Vec::new()).await;
+        for process in left.iter().filter(|it| it.terminate()) {
+            tracing::warn!(resource, process = process.id, "ending what a failed start left");
+        }
+        // The processes that a daemon starts in order to shut down get no signal.
+        self.await_end(resource, left, |_| ()).await;
     }
 
     /// Waits until no process is `left`, and calls `urge` for each one meanwhile.

@@ -218,6 +218,11 @@ pub(crate) fn may_adopt(cib: &Document, node: &str, resource: &str) -> bool {
     trace_of(cib, node, resource).is_some_and(|it| cib.attr(it, CLEANED_UP) == Some(MAY_ADOPT))
 }
 
+/// Whether that probe is about a service which the cluster may stop.
+pub(crate) fn may_clear(cib: &Document, node: &str, resource: &str) -> bool {
+    is_cleaned_up(cib, node, resource) && !may_adopt(cib, node, resource)
+}
+
 fn trace_of(cib: &Document, node: &str, resource: &str) -> Option<ElementId> {
     history_or_trace(cib, node, resource).filter(|history| is_trace(cib, *history))
 }
