@@ -112,7 +112,7 @@ pub fn move_to(cib: &mut Document, placement: &Placement<'_>) -> String {
     prefer(cib, placement)
 }
 
-/// Removes the preference of a member, and its ban from the node to which its group or clone moves.
+/// Removes the preference of a resource that has to follow another one to a node, and its ban from that node.
 pub(crate) fn make_way(cib: &mut Document, member: &str, node: &str) {
     let (found, preference) = (made_by_commands(cib, member), Ids::prefer(member).location);
     remove(cib, found, |cib, e| cib.id(e) == Some(&preference) || is_about(cib, e, node));

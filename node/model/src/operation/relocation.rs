@@ -38,8 +38,9 @@ impl Place {
         Placement { resource, node, promoted: *promoted, until: *until }
     }
 
-    fn prefer(&self, leave: Option<&str>, scope: Scope) -> Step {
-        Step::Prefer { place: self.clone(), leave: leave.map(str::to_owned), scope }
+    fn prefer(&self, leave: Option<&str>, displaced: &[String], scope: Scope) -> Step {
+        let (leave, displaced) = (leave.map(str::to_owned), displaced.to_vec());
+        Step::Prefer { place: self.clone(), leave, displaced, scope }
     }
 
     /// The nodes on which the resource has the role of this place after a step.
@@ -56,13 +57,37 @@ impl Place {
         Ok(next_nodes(&after, &primitives, role, now))
     }
 
-    /// Whether the resource only comes here if it is banned from its present node.
-    fn needs_ban(&self, present: &str, cib: &Document, now: Timestamp) -> Result<bool, Impossible> {
-        let arrives = |leave| {
-            let nodes = self.nodes_after(&self.prefer(leave, Scope::Whole), cib, now);
+    /// The step that brings the whole resource here from its present node. Only if nothing else does, and `may_ban` is
+    /// set, the step bans the resource there.
+    fn arrival(
+        &self,
+        present: &str,
+        may_ban: bool,
+        cib: &Document,
+        now: Timestamp,
+    ) -> Result<Step, Impossible> {
+        let step = |leave, displaced: &[String]| self.prefer(leave, displaced, Scope::Whole);
+        let arrives = |leave, displaced: &[String]| {
+            let nodes = self.nodes_after(&step(leave, displaced), cib, now);
             nodes.map(|nodes| nodes.contains(&self.node))
         };
-        Ok(!arrives(None)? && arrives(Some(present))?)
+        let mut displaced = moved_to(cib, present);
+        displaced.retain(|other| *other != self.resource);
+        if displaced.is_empty() && !may_ban || arrives(None, &[])? {
+            return Ok(step(None, &[]));
+        }
+        if !arrives(None, &displaced)? {
+            let needs_ban = may_ban && arrives(Some(present), &[])?;
+            return Ok(step(needs_ban.then_some(present), &[]));
+        }
+        // The earlier move of a colocated resource holds this one. Unrelated moves stay.
+        for at in (0..displaced.len()).rev() {
+            let other = displaced.remove(at);
+            if !arrives(None, &displaced)? {
+                displaced.insert(at, other);
+            }
+        }
+        Ok(step(None, &displaced))
     }
 
     /// Moves the resource from here to the node that the cluster would choose. The step is a preference, because a ban
@@ -73,12 +98,12 @@ impl Place {
         let Some(target) = others.into_iter().find(|other| *other != node) else {
             return Err(Impossible::NowhereToGo { resource, node });
         };
-        let target = Self { node: target, ..self };
-        let needs_ban = target.needs_ban(&node, cib, now)?;
-        if needs_ban && !force {
-            return Err(Impossible::Pinned { resource, node });
+        match (Self { node: target, ..self }).arrival(&node, true, cib, now)? {
+            Step::Prefer { leave: Some(_), .. } if !force => {
+                Err(Impossible::Pinned { resource, node })
+            }
+            step => Ok(step),
         }
-        Ok(target.prefer(needs_ban.then_some(&node), Scope::Whole))
     }
 }
 
@@ -116,13 +141,10 @@ impl Relocation {
         if is_there && !force && !(is_whole && is_sent_away(cib, resource, &place.node)) {
             return Ok(Step::Stay(place));
         }
-        let leave = match present.filter(|_| force && !is_there) {
-            Some(present) if !is_whole || place.needs_ban(present, cib, now)? => {
-                Some(present.as_str())
-            }
-            _ => None,
-        };
-        Ok(place.prefer(leave, self.scope))
+        match present.map(String::as_str).filter(|_| !is_there) {
+            Some(present) if is_whole => place.arrival(present, force, cib, now),
+            present => Ok(place.prefer(present.filter(|_| force), &[], self.scope)),
+        }
     }
 
     fn place(
@@ -158,6 +180,13 @@ fn is_sent_away(cib: &Document, resource: ElementId, node: &str) -> bool {
     constrain::all(cib).filter_map(|e| Placed::read(cib, e)).any(|placed| {
         inside.contains(placed.resource) && placed.is_ban == placed.node.eq_ignore_ascii_case(node)
     })
+}
+
+/// The resources that prefer a node because of a move.
+fn moved_to(cib: &Document, node: &str) -> Vec<String> {
+    let placed = constrain::all(cib).filter_map(|e| Placed::read(cib, e));
+    let here = placed.filter(|placed| !placed.is_ban && placed.node.eq_ignore_ascii_case(node));
+    here.map(|placed| placed.resource.to_owned()).collect()
 }
 
 fn only(nodes: &BTreeSet<String>) -> Option<&String> {

@@ -30,10 +30,11 @@ pub enum Step {
     Delete(String),
     Manage(String),
     Unmanage(String),
-    /// The resource is also banned from the node `leave`.
+    /// The resource is also banned from the node `leave`, and the `displaced` resources lose their preferences.
     Prefer {
         place: Place,
         leave: Option<String>,
+        displaced: Vec<String>,
         scope: Scope,
     },
     /// No change: the resource is where it should move to.
@@ -89,7 +90,8 @@ impl Step {
             Self::Manage(id) => return Ok(manage(cib, find(cib, id)?)),
             Self::Delete(id) => return Ok(edit::delete(cib, find(cib, id)?)),
             Self::Ban(place) => return Ok(vec![place::ban(cib, &place.placement())]),
-            Self::Prefer { place, leave, scope } => {
+            Self::Prefer { place, leave, displaced, scope } => {
+                displaced.iter().for_each(|other| place::make_way(cib, other, &place.node));
                 return prefer(cib, place, leave.as_deref(), *scope);
             }
             Self::Clear { resource, node, scope } => {
@@ -175,8 +177,11 @@ impl Done {
             Step::Delete(id) => format!("{id} is deleted{with}"),
             Step::Manage(id) => format!("{id} is managed{with}"),
             Step::Unmanage(id) => format!("{id} is unmanaged: the cluster leaves it alone"),
-            Step::Prefer { place, .. } => {
-                constraint(format!("{} prefers {}", place.subject(), place.node), place)
+            Step::Prefer { place, displaced, .. } => {
+                let own = constraint(format!("{} prefers {}", place.subject(), place.node), place);
+                let ended =
+                    |other| format!("the earlier move of {other} has ended: it was in the way");
+                return std::iter::once(own).chain(displaced.iter().map(ended)).collect();
             }
             Step::Stay(place) => format!("{} runs on {}", place.subject(), place.node),
             Step::Ban(place) => {

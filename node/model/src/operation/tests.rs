@@ -218,6 +218,42 @@ fn only_a_forced_move_overrides_an_infinite_stickiness() {
 }
 
 #[test]
+fn a_move_ends_the_earlier_move_of_a_colocated_resource_and_no_other() {
+    const OTHER: &str = "<primitive id='z' class='ocf' provider='test' type='Agent'/>";
+    let pairs = [("x", "y"), ("y", "x")];
+    for (shape, role) in [("X Y", "Started"), ("<clone id='c'>PROMOTABLE X</clone> Y", "Promoted")]
+    {
+        let primary = if role == "Promoted" { "c" } else { "x" };
+        let colocation = format!(
+            "<constraints><rsc_colocation id='w' rsc='y' with-rsc='{primary}' with-rsc-role='{role}' \
+             score='INFINITY'/></constraints>"
+        );
+        for ((first, second), is_named) in
+            pairs.into_iter().flat_map(|it| [(it, false), (it, true)])
+        {
+            let text = settled(&format!("{shape} {OTHER}")).to_xml();
+            let mut cib = parse(&text.replace("<constraints/>", &colocation));
+            settle(&mut cib, NOW);
+            let host = |cib: &Document| {
+                Whereabouts::of(cib, find(cib, "y").unwrap(), NOW).active.pop_first().unwrap()
+            };
+            let move_to = |id, node: &str, force| Operation::Move {
+                relocation: Relocation::new(id, Some(node)),
+                force,
+            };
+            let home = host(&cib);
+            carry_out(&move_away(first, false), &mut cib);
+            carry_out(&move_to("z", &host(&cib), true), &mut cib);
+            let back =
+                if is_named { move_to(second, &home, false) } else { move_away(second, false) };
+            carry_out(&back, &mut cib);
+            assert_eq!(host(&cib), home, "{shape} {first}");
+            assert!(cib.to_xml().contains("cli-prefer-z"), "{shape} {first}");
+        }
+    }
+}
+
+#[test]
 fn a_move_takes_back_one_that_has_not_happened_yet() {
     let mut cib = settled("X");
     move_to("x", "n2").begin(&mut cib, NOW).unwrap();
