@@ -228,7 +228,7 @@ impl Search<'_> {
             self.found.push(Missing {
                 place: cib.nearest_position(pair),
                 text: format!("'{name}'{of} {pitfall}"),
-                is_harmful: false,
+                is_harmful: watching::is_unreadable_check(name, value),
             });
         }
         let has_rule = || cib.parent(pair).is_some_and(|set| cib.child(set, "rule").is_some());

@@ -67,6 +67,11 @@ pub enum TargetError {
     Path,
 }
 
+/// Whether an option asks for a health check that cannot run.
+pub(crate) fn is_unreadable_check(name: &str, value: &str) -> bool {
+    name == HEALTH_CHECK && value.parse::<Target>().is_err()
+}
+
 /// Why an option of a health check does not do what it seems to, if it stands at this element.
 pub(crate) fn pitfall(cib: &Document, owner: ElementId, name: &str, value: &str) -> Option<String> {
     let is_short =

@@ -17,6 +17,7 @@ pub(crate) mod manifest_file;
 pub(crate) mod notes;
 pub(crate) mod operate;
 pub(crate) mod output;
+pub(crate) mod platform;
 pub(crate) mod process;
 pub(crate) mod progress;
 pub(crate) mod rename;

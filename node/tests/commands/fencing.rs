@@ -157,3 +157,20 @@ fn no_end_of_the_maintenance_disturbs_a_node_that_pacemaker_still_runs() {
     cluster.ok("crm_attribute --node n3 --name lockstep-under-pacemaker --delete");
     cluster.ok("lockstep resource wait db");
 }
+
+#[test]
+fn a_device_that_would_do_harm_needs_force() {
+    let cluster = TestCluster::shop();
+    for (command, code, says) in [
+        ("update power --option provides=unfencing", 107, "which interrupts db and web"),
+        ("update power pcmk_off_action=status", 78, "cannot fence with"),
+        ("update power 'pcmk_host_map=n1:1, 2'", 78, "ignores '2'"),
+        ("update db --option lockstep-health-check=localhost", 78, "has no effect"),
+    ] {
+        cluster.ends(&format!("lockstep resource {command}"), code, says);
+    }
+    cluster.ok("lockstep resource update power --option lockstep-cuts-power=false");
+    cluster.ends("lockstep resource update db --option allow-migrate=true", 107, "could run twice");
+    cluster.ok("lockstep resource update db --option allow-migrate=true --force");
+    cluster.ok("lockstep resource update web --option priority=1");
+}

@@ -9,7 +9,8 @@ for machine in "${machines[@]}"; do
 done
 
 say "Debian's unit postgresql cannot fail"
-says n1 "use systemd:postgresql@$version-main instead" lockstep resource create db systemd:postgresql --wait ||
+! on n1 lockstep resource create db systemd:postgresql 2>/dev/null || fail "resource create accepts that unit"
+says n1 "use systemd:postgresql@$version-main instead" lockstep resource create db systemd:postgresql --force --wait ||
     fail "resource create does not name the unit to use"
 says n1 'The monitor of db cannot fail' lockstep check || fail "$(on n1 lockstep check)"
 host=$(on n1 lockstep resource list | grep '^db ' | grep -o 'n[123]')

@@ -218,7 +218,7 @@ fn findings(configured: &Document, now: Timestamp) -> Result<Vec<Note>, ResolveE
     // Without a status, every node looks lost. What the other passes find follows from that.
     let found = cluster.config.diagnostics.iter().chain(&plan.decided.constraints.diagnostics);
     let mut without_effect = verify::without_effect(configured, &cluster);
-    without_effect.extend(fence_devices::warnings(
+    without_effect.extend(fence_devices::diagnostics(
         configured,
         &cluster,
         &plan.decided.constraints,

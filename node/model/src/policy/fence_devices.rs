@@ -1,5 +1,7 @@
 //! Finds fence devices and fencing levels that would not do what an operator expects.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::config::NodeKind;
 use lockstep_engine::constraint::Constraints;
 use lockstep_engine::parse::{Document, ElementId};
@@ -7,7 +9,9 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Diagnostic};
 
 use crate::cluster::fencing::devices::{self, Configured};
+use crate::cluster::fencing::self_fencing::configured_wait_ms;
 use crate::cluster::fencing::topology::{all_levels, devices_of, selects, topology};
+use crate::cluster::plans::policy::guarded;
 use crate::orders::Device;
 use crate::{completion, edit};
 
@@ -29,16 +33,23 @@ pub struct Hazard {
     /// What the device does, to follow its name.
     pub fault: String,
     pub remedy: String,
+    /// Whether the setting is wrong however the machines are wired.
+    is_certain: bool,
 }
 
 impl Hazard {
     fn new(device: &Configured, fault: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { device: device.id.clone(), fault: fault.into(), remedy: remedy.into() }
+        Self {
+            device: device.id.clone(),
+            fault: fault.into(),
+            remedy: remedy.into(),
+            is_certain: false,
+        }
     }
 }
 
 /// The hazards, and the devices and levels that have no effect.
-pub(super) fn warnings(
+pub(super) fn diagnostics(
     cib: &Document,
     cluster: &Cluster,
     constraints: &Constraints,
@@ -47,11 +58,56 @@ pub(super) fn warnings(
     let setup = Setup::new(cib, cluster, constraints, now);
     let doubts =
         setup.devices.iter().flat_map(|it| [setup.never_on(it), setup.hidden(it)]).flatten();
-    let of_devices = setup.hazards().chain(doubts).map(|Hazard { device, fault, remedy }| {
+    let of_devices = setup.hazards().chain(doubts).map(|hazard| {
+        let Hazard { device, fault, remedy, is_certain } = hazard;
         let message = format!("fence device '{device}' {fault}: {remedy}");
-        Diagnostic::warning(edit::resource(cib, &device), message)
+        let diagnostic = if is_certain { Diagnostic::error } else { Diagnostic::warning };
+        diagnostic(edit::resource(cib, &device), message)
     });
     all_levels(cib).filter_map(|level| setup.without_nodes(level)).chain(of_devices).collect()
+}
+
+/// What the fencing of a configuration cannot prevent.
+#[derive(Debug, Default)]
+pub struct Gaps {
+    /// The nodes that can only reset themselves, through a watchdog or a shared disk. A paused machine does not.
+    pub self_fenced: BTreeSet<String>,
+    /// The services that may migrate while a node can only be cut off from its storage. Such a node still completes a
+    /// migration.
+    pub migrating: BTreeSet<String>,
+    /// The devices that unfence. A change of such a device restarts the services of its nodes.
+    pub unfencing: BTreeSet<String>,
+}
+
+impl Gaps {
+    /// There are none if fencing is disabled, or the engine cannot read the configuration.
+    pub fn of(cib: &Document, now: Timestamp) -> Self {
+        let read = guarded(|| Cluster::read(cib, now).ok()).flatten();
+        let Some(Cluster { state, .. }) = read.filter(|it| it.config.options.fencing_enabled)
+        else {
+            return Self::default();
+        };
+        let devices = devices::devices(cib, now);
+        let has_watchdogs = configured_wait_ms(cib).is_some();
+        let (mut gaps, mut is_only_cut_off) = (Self::default(), false);
+        for node in state.nodes.iter().filter(|node| node.kind != NodeKind::Guest) {
+            let own = devices.iter().filter(|it| it.can_fence(&node.name) && !it.only_listens());
+            let (resets, others): (Vec<_>, Vec<_>) =
+                own.partition(|it| it.uses_disks() || it.is_watchdog());
+            let may_reset = node.kind == NodeKind::Cluster && (has_watchdogs || !resets.is_empty());
+            if may_reset && others.is_empty() {
+                gaps.self_fenced.insert(node.name.clone());
+            }
+            is_only_cut_off |= resets.is_empty()
+                && !others.is_empty()
+                && others.iter().all(|it| it.only_takes_access());
+        }
+        let services = state.resources.iter().filter(|it| it.agent().is_some() && !it.removed);
+        let migrating = services.filter(|it| it.meta.allow_migrate && it.connection_to.is_none());
+        gaps.migrating.extend(migrating.filter(|_| is_only_cut_off).map(|it| it.config_id.clone()));
+        gaps.unfencing.extend(devices.into_iter().filter(|it| it.unfences).map(|it| it.id));
+        gaps
+    }
 }
 
 impl<'c> Setup<'c> {
@@ -152,13 +208,16 @@ impl<'c> Setup<'c> {
 fn stray_entry(device: &Configured) -> Option<Hazard> {
     let entry = device.settings().find_map(Device::stray_entry)?;
     let fault = format!("ignores '{entry}' in pcmk_host_map");
-    Some(Hazard::new(device, fault, "write NODE:PLUG,PLUG without blanks"))
+    Some(Hazard {
+        is_certain: true,
+        ..Hazard::new(device, fault, "write NODE:PLUG,PLUG without blanks")
+    })
 }
 
 fn defused(device: &Configured) -> Option<Hazard> {
     device.settings().find_map(|settings| {
         let action = ["reboot", "off"].into_iter().find(|action| settings.is_defused(action))?;
         let fault = format!("cannot fence with pcmk_{action}_action={}", settings.action(action));
-        Some(Hazard::new(device, fault, "remove that"))
+        Some(Hazard { is_certain: true, ..Hazard::new(device, fault, "remove that") })
     })
 }

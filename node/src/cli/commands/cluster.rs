@@ -19,7 +19,6 @@ mod create;
 pub(crate) mod links;
 pub(crate) mod machine;
 pub(crate) mod members;
-pub(crate) mod platform;
 mod qdevice;
 pub(crate) mod remove;
 mod restart;

@@ -16,7 +16,6 @@ use lockstep_model::orders::{AgentName, Operation};
 
 use super::arguments::ConfigFile;
 use super::failure::Failure;
-use super::output;
 use super::process::runtime;
 
 /// Maximum number of bytes to keep of each output of an agent.
@@ -97,13 +96,10 @@ pub(crate) fn description(agent: &AgentName) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// Warns if the monitor of a resource with this agent could never fail, as far as this machine can tell.
-pub(crate) fn warn_of_wrapper(id: &str, agent: &AgentName) {
-    let ask = || runtime(1).ok()?.block_on(Agents::new(site().ok()?).wrapper(agent));
-    if let Some(wrapper) = ask() {
-        let (reason, advice) = (wrapper.reason(), wrapper.advice());
-        output::remark(&format!("the monitor of {id} cannot fail: {reason}; {advice}"));
-    }
+/// Says why the monitor of a resource with this agent could never fail, as far as this machine can tell.
+pub(crate) fn idle_monitor(id: &str, agent: &AgentName) -> Option<String> {
+    let wrapper = runtime(1).ok()?.block_on(Agents::new(site().ok()?).wrapper(agent))?;
+    Some(format!("the monitor of {id} cannot fail: {}; {}", wrapper.reason(), wrapper.advice()))
 }
 
 /// The result of an agent's action.

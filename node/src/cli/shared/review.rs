@@ -383,6 +383,7 @@ impl Change<'_> {
         self.show(live, &preview)?;
         refuse_hazards(live, [before, after], consent)?;
         self.refuse_fencings(live, consent, || Some(&preview))?;
+        hazards::refuse_restarts(live, [before, after], consent, || Some(&preview))?;
         left_behind::danger(before, after).inspect(|danger| output::remark(danger));
         reserve::enforce(before, &impact.unwrap_or_default().unexpected, consent)?;
         Err(Failure::new(if preview.blocked_by.is_some() { Exit::Error } else { Exit::Ok }, ""))
@@ -406,6 +407,7 @@ impl Change<'_> {
         // There is no preview if the controller is older, or if ACLs hide a part of the cluster.
         let preview = LazyCell::new(|| self.predict(live).ok());
         self.refuse_fencings(live, consent, || preview.as_ref())?;
+        hazards::refuse_restarts(live, [before, after], consent, || preview.as_ref())?;
         match left_behind::danger(before, after) {
             Some(danger) if live.is_file() || consent.outages => output::remark(&danger),
             Some(danger) => live.confirm(&danger, false, Unattended::Proceeds)?,

@@ -38,7 +38,7 @@ fn a_service_that_was_migrated_to_a_fenced_machine_after_its_boot_is_stopped_bef
 {
     let mut machines = with_storage_fencing("n1");
     machines.until_db_runs_on(&["n1"]);
-    machines.ok("lockstep resource update db --option allow-migrate=true");
+    machines.ok("lockstep resource update db --option allow-migrate=true --force");
     machines.ok("touch n1/migration-hangs; lockstep constraint location db w1 --score 20");
     machines.until("grep 'migrate db on n1' calls");
     machines.kill("w1");

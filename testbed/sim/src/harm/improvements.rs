@@ -274,6 +274,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "refusing unsafe fencing",
+        page: "operate/fencing.md#kinds-of-devices",
+        source: "node/src/cli/shared/review/hazards.rs",
+        benefit: "no command leaves a virtual machine to its watchdog, lets a guest migrate with only storage devices, or restarts services for such a device",
+        harm: "a script ends with 107, also on virtual machines that never pause",
+        switch: "`--force`",
+        is_compared: false,
+    },
+    Improvement {
         name: "moves without bans",
         page: "operate/everyday.md",
         source: "node/model/src/operation/relocation.rs",

@@ -9,7 +9,7 @@ quietly on n1 sh -ec 'lockstep cluster init --name shop --address 10.77.0.1; sys
 quietly on n2 lockstep cluster join "$(await on n1 lockstep cluster token)" --address 10.77.0.2
 quietly on n2 sh -ec 'systemctl enable --now lockstep; sync'
 await is_whole
-quietly on n1 lockstep fence create sbd --wait --disk /dev/disk/by-id/shared-1
+quietly on n1 lockstep fence create sbd --force --wait --disk /dev/disk/by-id/shared-1
 
 booted=$(boot_id n2)
 on n1 lockstep node fence n2 --wait

@@ -173,6 +173,7 @@ const NODE: Layers = &[
     ("cli/shared/failure", "the error of a command"),
     ("cli/shared/consent", "what an operator has agreed to"),
     ("cli/shared/date", "dates in arguments"),
+    ("cli/shared/platform", "where this machine runs"),
     ("cli/shared/unit", "this machine's systemd unit"),
     ("cli/shared/upgrade", "a cluster that still runs 0.1"),
     ("cli/shared/process", "threads and signals"),

@@ -12,7 +12,7 @@ pub(super) fn all(seen: &Seen<'_>, now: Timestamp) -> Vec<Problem> {
     let with_disks = status::members(seen.cib).filter(|node| setup.has_disks_for(node));
     let mut problems = disks::of_nodes(seen.cib, with_disks);
     if seen.cluster.config.options.fencing_enabled {
-        problems.extend(setup.hazards().map(|Hazard { device, fault, remedy }| {
+        problems.extend(setup.hazards().map(|Hazard { device, fault, remedy, .. }| {
             Problem::new(Severity::Warning, format!("Fencing with {device} is not reliable"))
                 .because(&format!("it {fault}"))
                 .advised(remedy)

@@ -45,3 +45,33 @@ fn only_the_supplies_of_an_unknown_agent_need_a_level() {
     let found = warnings(&without_level.replace("fence_apc", "fence_own"));
     assert!(found.contains("'a' may fence n2 without 'b'"), "{found}");
 }
+
+#[test]
+fn only_a_device_that_cuts_the_power_closes_the_gaps() {
+    const WATCHDOG: &str = r#"<cluster_property_set id="o"><nvpair id="w" name="fencing-watchdog-timeout"
+        value="10s"/></cluster_property_set>"#;
+    for (options, agents, is_self_fenced, migrates) in [
+        ("", &[][..], false, false),
+        (WATCHDOG, &[], true, false),
+        (WATCHDOG, &["fence_kdump"], true, false),
+        (WATCHDOG, &["fence_virsh"], false, false),
+        ("", &["fence_sbd"], true, false),
+        ("", &["fence_sbd", "fence_virsh"], false, false),
+        ("", &["fence_scsi"], false, true),
+        ("", &["fence_scsi", "fence_ipmilan"], false, false),
+    ] {
+        let device = |agent| format!(r#"<primitive id="{agent}" class="stonith" type="{agent}"/>"#);
+        let devices = String::from_iter(agents.iter().map(device));
+        let text = format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config>{options}</crm_config>
+            <nodes><node id="1" uname="n1"/></nodes><resources>{devices}
+            <primitive id="vm" class="ocf" provider="p" type="T"><meta_attributes id="m">
+            <nvpair id="a" name="allow-migrate" value="true"/></meta_attributes></primitive>
+            </resources><constraints/></configuration></cib>"#
+        );
+        let now = Timestamp::utc(0);
+        let gaps = super::Gaps::of(&admit(text.as_bytes(), now).unwrap().cib, now);
+        let found = (gaps.self_fenced.contains("n1"), gaps.migrating.contains("vm"));
+        assert_eq!(found, (is_self_fenced, migrates), "{options} {agents:?}");
+    }
+}

@@ -18,11 +18,11 @@ use lockstep_daemon::host::security::token::Admits;
 use lockstep_daemon::server::enrolment::{Machine, new_token};
 
 use super::members;
-use super::platform::Platform;
 use super::ssh::{Found, Remote};
 use crate::cli::shared::arguments::{ConfigFile, Target};
 use crate::cli::shared::failure::{Failure, Outcome};
 use crate::cli::shared::output;
+use crate::cli::shared::platform::Platform;
 use crate::cli::shared::process::runtime;
 use crate::cli::shared::review::DryRun;
 

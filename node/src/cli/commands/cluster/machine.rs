@@ -14,9 +14,9 @@ use lockstep_daemon::host::security::{SecurityError, renew as renewal};
 use lockstep_daemon::server::enrolment::{DEFAULT_DATA, Enrolled, Machine, new_token};
 use lockstep_engine::explain::quoted;
 
-use super::platform::Platform;
 use crate::cli::shared::arguments::{ConfigFile, Target};
 use crate::cli::shared::failure::{Failure, Outcome};
+use crate::cli::shared::platform::Platform;
 use crate::cli::shared::process::runtime;
 use crate::cli::shared::review::DryRun;
 use crate::cli::shared::{output, secrets};

@@ -12,10 +12,10 @@ use super::system::{MAINTENANCE, System, hand_over, lockstep, unmark};
 use super::units::{self, BY_LOCKSTEP, BY_PACEMAKER, LOCKSTEP, Orders, PACEMAKER};
 use super::{Failure, Outcome, adoption, is_ours, review, step};
 use crate::cli::commands::cluster::machine::{read_token, warn_of_pauses};
-use crate::cli::commands::cluster::platform::Platform;
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::output;
+use crate::cli::shared::platform::Platform;
 use crate::cli::shared::review::DryRun;
 
 pub(super) fn check() -> Outcome {

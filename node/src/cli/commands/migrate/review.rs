@@ -55,7 +55,7 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
     }
     for resource in view::resources(cib) {
         if let Ok(agent) = resource.agent.parse() {
-            agents::warn_of_wrapper(&resource.id, &agent);
+            agents::idle_monitor(&resource.id, &agent).inspect(|why| output::remark(why));
         }
     }
     for (resource, additions) in additions(cib) {

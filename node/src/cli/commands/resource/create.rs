@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use lockstep_base::exit::Exit;
 use lockstep_daemon::host::agent::Metadata;
+use lockstep_engine::Severity;
 use lockstep_engine::parse::Document;
 use lockstep_engine::spelling::nearest;
 use lockstep_model::cluster::status;
@@ -13,6 +14,7 @@ use lockstep_model::edit::utilization::{self, Amount};
 use lockstep_model::edit::{self, constrain};
 use lockstep_model::orders::WATCHDOG_AGENT;
 use lockstep_model::orders::{AgentName, Device};
+use lockstep_model::policy::Note;
 use lockstep_model::support::{self, Kind};
 use lockstep_model::{policy, sbd};
 
@@ -24,7 +26,9 @@ use crate::cli::shared::gate::refuse_twins;
 use crate::cli::shared::goal::Goal;
 use crate::cli::shared::live::Live;
 use crate::cli::shared::lookup::find;
-use crate::cli::shared::revise::revise;
+use crate::cli::shared::output;
+use crate::cli::shared::review::refuse_hazards;
+use crate::cli::shared::revise::{check, revise};
 use crate::cli::shared::secrets::settings;
 use crate::cli::shared::then::{ChangeArgs, finish};
 
@@ -113,6 +117,9 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
         set_operations(cib, id, &arguments.operations)?;
         set_needs(cib, id, &arguments.needs)
     };
+    let wrapper = (!arguments.unchecked).then(|| agents::idle_monitor(id, agent)).flatten();
+    let errors =
+        Vec::from_iter(wrapper.map(|text| Note { severity: Severity::Error, place: None, text }));
     let mut outermost = String::new();
     let mut lacks_fencing = false;
     let changed = revise(&live, arguments.force.into(), |cib| {
@@ -120,14 +127,13 @@ pub(super) fn run(arguments: &CreateArgs) -> Outcome {
             let before = cib.clone();
             make(cib)?;
             refuse_twins([&before, cib], metadata, arguments.force.into())?;
+            check(&errors, arguments.force.into())?;
         }
         outermost = if group.is_some() { id.clone() } else { constrain::outermost(cib, id) };
         lacks_fencing = policy::lacks_fencing(cib, Live::now());
         Ok(())
     })?;
-    if !arguments.unchecked {
-        agents::warn_of_wrapper(id, agent);
-    }
+    errors.iter().for_each(|error| output::remark(&error.text));
     let mut done = if outermost == *id {
         format!("{id} is configured")
     } else {
@@ -260,8 +266,14 @@ pub(crate) fn fence(arguments: &FenceArgs) -> Outcome {
         if exists_as(cib, id, make) {
             return Ok(());
         }
+        let before = cib.clone();
         make(cib)?;
-        if live.is_dry_run() { Ok(()) } else { shared.prepare(&plugs(&parameters, &nodes)) }
+        if live.is_dry_run() || shared.disks.is_empty() {
+            return Ok(());
+        }
+        // The review only follows once the disks are formatted.
+        refuse_hazards(&live, [&before, cib], arguments.force.into())?;
+        shared.prepare(&plugs(&parameters, &nodes))
     })?;
     if !shared.disks.is_empty() && then.waiting.wait {
         wait_for_watchers(&live, then, &nodes).map_err(|failure| {

@@ -87,7 +87,7 @@ impl Platform {
     }
 
     /// A sentence about the timers of this platform.
-    pub(super) fn describe_timers(self) -> String {
+    pub(crate) fn describe_timers(self) -> String {
         let (name, ms) = (self.name(), self.timers().node_lost_ms);
         format!(
             "On {name}, a node that is silent for {ms} ms counts as lost (timers.node_lost_ms)."
