@@ -271,6 +271,15 @@ fn state_file(folder: &Path, resource: &str) -> PathBuf {
     folder.join(format!("{}.state", resource.replace('/', "_")))
 }
 
+/// Ends the services in this folder, as a boot ends real ones.
+pub(crate) fn end_services(folder: &Path) {
+    let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|file| file.path());
+    for file in files.filter(|file| file.extension().is_some_and(|end| end == "state")) {
+        // A probe reports a service whose file remains.
+        let _ = std::fs::remove_file(file);
+    }
+}
+
 fn write_state(path: &Path, content: &str) -> std::io::Result<()> {
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder)?;

@@ -40,7 +40,7 @@ use super::symptoms::{self, Watcher};
 use super::tenancy_file::TenancyFile;
 use super::turns::Turns;
 use super::{boot, callbacks, capacity};
-use crate::host::agent::{Agents, BootHold, Site};
+use crate::host::agent::{Agents, BootHold, Site, bundled};
 use crate::host::blocking::may_block;
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
@@ -332,6 +332,9 @@ fn recover(settings: &ExecutorSettings, clock: &Clock) -> Result<(Executor, Stor
     let (mut core, recovered, orphans) = Executor::recover(identity, records);
     if boot::is_first_start_since(&settings.folder) {
         core.after_boot();
+    }
+    if tenancy.stored.as_ref().is_some_and(|stored| stored.tenure.boot != host.boot) {
+        bundled::end_services(&settings.site.bundled_state_dir);
     }
     core.take_up(tenancy.stored.clone(), host);
     let failed_starts = FailedStarts::open(&settings.folder, &settings.site, Logins::default());
