@@ -1,13 +1,15 @@
 //! The table of what Lockstep knows about common OCF agents, beyond their meta-data.
 
 use Fact::{
-    Attributes, ComesBackEmpty, NamedByResource, NamesData, NeedsNotifications, Owns, Packaged,
-    ReplicationState, StateUnderName, Storage, Watched, When,
+    AbandonsWorkers, Attributes, ComesBackEmpty, NamedByResource, NamesData, NeedsNotifications,
+    Owns, Packaged, ReplicationState, StateUnderName, Storage, Watched, When,
 };
 
 /// A property of an agent, or of its services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fact {
+    /// The workers of its daemon outlive a crash and keep serving, and its stop overlooks them.
+    AbandonsWorkers,
     /// It reads node attributes whose names consist of the resource's name and one of these ends.
     Attributes(&'static [&'static str]),
     /// Its primary loses recent writes in a crash, and its replicas would then copy that loss.
@@ -145,7 +147,7 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ("mariadb", MYSQL),
     ("mdraid", &[Owns(&[("md_dev", "")]), Storage]),
     ("mysql", MYSQL),
-    ("nginx", &[Packaged(NGINX), Watched]),
+    ("nginx", &[AbandonsWorkers, Packaged(NGINX), Watched]),
     (
         "pgsql",
         &[

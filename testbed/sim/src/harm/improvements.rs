@@ -331,7 +331,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         name: "ending what a failed start has left",
         page: "reference/agents.md#after-a-failed-start",
         source: "node/daemon/src/host/executor/failed_starts.rs",
-        benefit: "a daemon that was not ready in time does not run twice",
+        benefit: "a daemon that was not ready in time does not run twice, nor do the workers of a crashed nginx",
         harm: "a database in recovery is killed, and has to begin again; if it cannot be killed, its node is fenced",
         switch: NONE,
         is_compared: false,

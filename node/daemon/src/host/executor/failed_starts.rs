@@ -2,6 +2,7 @@
 //!
 //! An agent only stops what it knows of. A database in recovery may have no pid file yet, and would come up beside its
 //! successor on another node. Promotions, demotions and reloads can launch a daemon, too, so they count as starts here.
+//! If an agent abandons the workers of a crashed daemon, the crash makes the daemon's start a failed one.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lockstep_base::process::Process;
+use lockstep_model::known_agents::Fact;
 use lockstep_model::orders::{MAY_CLEAR, Operation, Outcome, ResultCode};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
@@ -36,6 +38,16 @@ struct Failed {
     order: String,
     /// The id and the start time of its agent's process.
     agent: (u32, u64),
+    /// The start has succeeded, and only counts once a monitor misses its daemon.
+    #[serde(default)]
+    is_dormant: bool,
+}
+
+impl Failed {
+    fn new(operation: &Operation, order: &str, agent: Process) -> Self {
+        let (resource, order) = (operation.resource.clone(), order.to_owned());
+        Self { resource, order, agent: (agent.id, agent.started), is_dormant: false }
+    }
 }
 
 /// The failed starts that no stop has cleared yet.
@@ -52,12 +64,33 @@ impl FailedStarts {
         Self { failed: StoredSet::open(folder.join(NAME)), site: Arc::new(site.clone()), logins }
     }
 
+    /// Takes note of an operation that has ended, if the agent's stop may overlook its processes.
+    pub(super) fn ended(&self, operation: &Operation, order: &str, agent: Process, end: &Outcome) {
+        if !end.is_running() {
+            self.note(operation, order, agent);
+        }
+        if !Fact::AbandonsWorkers.holds_for(&operation.agent.kind) || agent.started == 0 {
+            return;
+        }
+        let is_earlier = |it: &Failed| it.is_dormant && it.resource == operation.resource;
+        self.failed.change(|all| match (operation.task.as_str(), end.code.effective()) {
+            ("start", ResultCode::OK) => {
+                all.retain(|it| !is_earlier(it));
+                all.insert(Failed { is_dormant: true, ..Failed::new(operation, order, agent) });
+            }
+            // A probe may be about another service that has got the name of a renamed one.
+            ("monitor", ResultCode::NOT_RUNNING) if operation.interval_ms != 0 => {
+                let crashed = all.extract_if(.., is_earlier).next();
+                all.extend(crashed.map(|it| Failed { is_dormant: false, ..it }));
+            }
+            _ => {}
+        });
+    }
+
     /// Takes note of an operation that has failed, or whose result is unknown.
     pub(super) fn note(&self, operation: &Operation, order: &str, agent: Process) {
         if operation.may_launch() && agent.started != 0 {
-            let (resource, order) = (operation.resource.clone(), order.to_owned());
-            let failed = Failed { resource, order, agent: (agent.id, agent.started) };
-            self.failed.change(|all| all.insert(failed));
+            self.failed.change(|all| all.insert(Failed::new(operation, order, agent)));
         }
     }
 
@@ -145,6 +178,6 @@ impl FailedStarts {
             scope: scope_name(resource, *id),
             variables: variables_of_order(&self.site, order),
         };
-        all.iter().filter(|it| it.resource == resource).map(origin).collect()
+        all.iter().filter(|it| it.resource == resource && !it.is_dormant).map(origin).collect()
     }
 }

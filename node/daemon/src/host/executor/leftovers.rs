@@ -1,6 +1,6 @@
 //! Deals with processes that hang when their service is to stop, or outlive that stop.
 //!
-//! An agent only stops what it knows of. For example, the workers of a killed nginx keep its port.
+//! An agent only stops what it knows of. For example, the workers of a killed server may keep its port.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

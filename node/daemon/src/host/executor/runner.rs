@@ -76,8 +76,8 @@ impl Runner {
             if let Some(group) = agent.group().filter(|_| outcome.status == Status::Cancelled) {
                 runner.survivors.note(&operation, group);
             }
-            if let Some(process) = agent.process().filter(|_| !outcome.is_running()) {
-                runner.failed_starts.note(&operation, &order, process);
+            if let Some(process) = agent.process() {
+                runner.failed_starts.ended(&operation, &order, process, &outcome);
             }
             outcome.began_at = began_at;
             runner.advise(&operation, &outcome).await;

@@ -14,6 +14,13 @@ const DAEMON: &str = "echo $$ >pid.new; mv pid.new pid; exec sleep 600";
 
 /// Runs an agent that launches a daemon with this command, and then fails. Returns the daemon.
 async fn fail(folder: &Path, task: &str, launch: &str) -> Process {
+    let (agent, daemon, outcome) = run(folder, task, launch).await;
+    open(folder).ended(&operation(task, &[]), "3:7", agent, &outcome);
+    daemon
+}
+
+/// The same without a note. Returns the agent, the daemon, and the failure.
+async fn run(folder: &Path, task: &str, launch: &str) -> (Process, Process, Outcome) {
     let script = format!(
         "cd {}; until [ -e marked ]; do sleep 0.01; done; rm marked\n\
          {launch} >/dev/null 2>&1\n\
@@ -29,10 +36,10 @@ async fn fail(folder: &Path, task: &str, launch: &str) -> Process {
         std::fs::write(&marked, "").unwrap();
     });
     let (operation, run) = (operation(task, &[]), Run { order: "3:7".into(), started });
-    let outcome = Agents::new(site(folder)).run(operation.clone(), run).await;
+    let outcome = Agents::new(site(folder)).run(operation, run).await;
     assert_eq!(outcome.code, ResultCode::UNKNOWN_ERROR);
-    open(folder).note(&operation, "3:7", agents.recv().unwrap());
-    Process::of(std::fs::read_to_string(folder.join("pid")).unwrap().trim().parse().unwrap())
+    let daemon = std::fs::read_to_string(folder.join("pid")).unwrap().trim().parse().unwrap();
+    (agents.recv().unwrap(), Process::of(daemon), outcome)
 }
 
 /// Each step has a new executor.
@@ -93,5 +100,27 @@ async fn a_shared_daemon_and_the_daemon_of_another_run_are_spared() {
     assert_eq!(overlook(own.path(), "stop", 60_000).await, ResultCode::OK);
     for process in [worker, stranger] {
         assert!(process.is_running() && process.kill());
+    }
+}
+
+#[tokio::test]
+async fn a_stop_ends_the_workers_that_an_agent_abandons_after_a_crash() {
+    for (kind, interval_ms, is_ended) in
+        [("nginx", 10_000, true), ("nginx", 0, false), ("Filesystem", 10_000, false)]
+    {
+        let folder = tempfile::tempdir().unwrap();
+        let launch = format!("setsid -f sh -c '{DAEMON}'");
+        let (agent, worker, _) = run(folder.path(), "start", &launch).await;
+        for (task, interval_ms, code) in
+            [("start", 0, ResultCode::OK), ("monitor", interval_ms, ResultCode::NOT_RUNNING)]
+        {
+            let mut operation = Operation { interval_ms, ..operation(task, &[]) };
+            operation.agent.kind = kind.into();
+            let outcome = Outcome::new(code, Status::Done, "");
+            open(folder.path()).ended(&operation, "3:7", agent, &outcome);
+        }
+        assert_eq!(overlook(folder.path(), "stop", 60_000).await, ResultCode::OK);
+        assert_eq!(worker.has_ended(), is_ended, "{kind}, {interval_ms}");
+        worker.kill();
     }
 }
