@@ -42,6 +42,10 @@ def wait_until(what: str, is_so: Callable[[], bool]) -> None:
         time.sleep(0.5)
 
 
+def await_node(machine: str) -> None:
+    wait_until(f"{machine} is back", lambda: succeeds(machine, f"lockstep node wait {machine} --timeout 10"))
+
+
 def switch(machine: str, action: str) -> None:
     request = f"action={action}\nplug={machine}\n"
     subprocess.run(["lockstep-testbed", "power-agent"], input=request, text=True, check=True)
@@ -55,6 +59,7 @@ class Trial:
         things = {each.get("id"): services.things_of(each) for each in found if each.get("class") != "stonith"}
         self.resource, self.thing = resource, things[resource][0]
         self.things = [thing for own in things.values() for thing in own]
+        self.nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node")]
         self.clients = [Client(thing) for thing in self.things if thing in DATABASES]
 
     def place(self) -> str:
@@ -78,10 +83,14 @@ class Trial:
         self.await_new_run(before)
 
     def move(self) -> None:
+        move, undo = f"resource move {self.resource}", f"resource clear {self.resource}"
+        # `resource move` cannot name one container of a bundle.
+        if self.thing.startswith("container:"):
+            move, undo = f"node standby {self.place()}", f"node online {self.place()}"
         before = time.monotonic()
-        on("n1", f"lockstep resource move {self.resource} --wait --timeout {PATIENCE}")
+        on("n1", f"lockstep {move} --wait --timeout {PATIENCE}")
         self.await_new_run(before)
-        on("n1", f"lockstep resource clear {self.resource}")
+        on("n1", f"lockstep {undo}")
 
     def lose(self) -> None:
         machine, before = self.place(), time.monotonic()
@@ -89,7 +98,7 @@ class Trial:
         switch(machine, "off")
         self.await_new_run(before)
         switch(machine, "on")
-        wait_until(f"{machine} is back", lambda: succeeds(machine, f"lockstep node wait {machine} --timeout 10"))
+        await_node(machine)
 
 
 FAULTS = {"crash": Trial.crash, "move": Trial.move, "lose": Trial.lose}
@@ -98,6 +107,8 @@ FAULTS = {"crash": Trial.crash, "move": Trial.move, "lose": Trial.lose}
 def run(fault: str, resource: str) -> None:
     trial, violations = Trial(resource), []
     try:
+        for node in trial.nodes:
+            await_node(node)
         trial.await_service()
         FAULTS[fault](trial)
         trial.await_service()
