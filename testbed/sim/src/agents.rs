@@ -140,6 +140,7 @@ impl World {
             self.check_demotion(machine, &operation, &service(&operation));
             self.check_overlaps(machine, number, &order, &operation);
             self.check_not_removed(machine, &operation);
+            self.check_never_ran(machine, &order, &operation);
             self.note_call(&operation);
             self.agent_is_half_done(machine, &operation);
         }
@@ -227,6 +228,9 @@ impl World {
             milliseconds => milliseconds * 1_000,
         };
         let takes = self.duration(operation);
+        if let Some(lack) = self.lack(machine, &operation.resource) {
+            return (None, takes, Ending::Says(lack.outcome()));
+        }
         if self.is_damaged(machine, operation) {
             return (None, takes, Ending::Says(failure()));
         }

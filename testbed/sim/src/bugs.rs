@@ -112,6 +112,8 @@ pub enum Bug {
     PreviewIgnoresActions,
     /// Controllers with old disks believe that a node has stayed away.
     TrustOldLog,
+    /// A cleanup does not take "not installed" for the absence of a service.
+    DoubtAbsence,
 }
 
 /// All bugs, with the names by which they are called and what they stand for.
@@ -259,6 +261,11 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "trust-old-log",
         "controllers with old disks believe that a node has stayed away",
     ),
+    (
+        Bug::DoubtAbsence,
+        "doubt-absence",
+        "after a cleanup, a service that is not installed may run",
+    ),
 ];
 
 impl Bug {
@@ -275,6 +282,7 @@ impl Bug {
         match self {
             Self::RetakePlace | Self::CountAbsentMembers => return Mode::Founding,
             Self::PreviewTrustsFencing | Self::PreviewIgnoresActions => return Mode::Previews,
+            Self::DoubtAbsence => return Mode::Lacking,
             Self::TakeOverUnfenced => setup.size = Size::Halves,
             Self::TrustItself => setup.fencing = Fencing::Watchdogs,
             Self::TrustUnwatched

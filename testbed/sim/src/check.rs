@@ -16,11 +16,13 @@
 //! | 12: orders and exclusions hold across plans | `overlaps`: whenever an agent begins |
 //! | 13: the cluster makes progress, or says why not | `progress`: whenever it is idle, and during [`super::broken_agents`]; `time`: after wrong clocks |
 //! | 15: no recovery waits without a reason | `waits`: at every plan |
+//! | 16: no harm for a service that never ran | `never_ran`: whenever an agent begins on a machine that lacks its software |
 
 mod advice;
 mod commands;
 mod lives;
 mod log;
+mod never_ran;
 mod orders;
 mod overlaps;
 mod progress;
@@ -53,6 +55,7 @@ pub(super) struct Checks {
     pub(super) late_plan: LatePlan,
     pub(super) lives: LifeChecks,
     pub(super) log: LogChecks,
+    never_ran: never_ran::NeverRanChecks,
     pub(super) orders: OrderChecks,
     overlaps: overlaps::OverlapChecks,
     pub(super) progress: ProgressChecks,
@@ -70,6 +73,7 @@ impl Checks {
             late_plan: LatePlan::default(),
             lives: LifeChecks::default(),
             log: LogChecks::new(compare_every),
+            never_ran: never_ran::NeverRanChecks::default(),
             orders: OrderChecks::default(),
             overlaps: overlaps::OverlapChecks::default(),
             progress: ProgressChecks::default(),

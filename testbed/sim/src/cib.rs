@@ -12,7 +12,7 @@ use lockstep_consensus::random::Random;
 use serde::{Deserialize, Serialize};
 
 use super::cases::Case;
-use super::renames::rename_keys;
+use super::renames::{is_named_after, rename_keys};
 use super::script::Choices;
 use super::variants::Variant;
 
@@ -111,6 +111,13 @@ impl Constraint {
 pub(super) enum NewConstraint {
     Element(Constraint),
     Preference { resource: String, node: String, score: i64 },
+}
+
+/// The values of `resource-discovery` that keep other nodes, or this one, from being probed.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Discovery {
+    Exclusive,
+    Never,
 }
 
 /// A configuration, as operators think of it.
@@ -354,6 +361,26 @@ impl Configuration {
         self.resources.retain(|resource| resource.id != id);
         self.constraints.retain(|one| !one.about.iter().any(|other| other == id));
         self.preferences.remove(id);
+    }
+
+    /// The ids of the primitives in a drawn resource.
+    pub(super) fn primitives_of(&self, resource: &str) -> Vec<String> {
+        self.limits.keys().filter(|id| is_named_after(id, resource)).cloned().collect()
+    }
+
+    /// Adds a location that lets a resource run only where it is probed.
+    pub(super) fn limit_probes(&mut self, resource: &str, node: &str, discovery: Discovery) {
+        let (score, discovery) = match discovery {
+            Discovery::Exclusive => ("0", "exclusive"),
+            Discovery::Never => ("-INFINITY", "never"),
+        };
+        let xml = format!(
+            r#"<rsc_location id="{discovery}-{resource}-{node}" rsc="{resource}" node="{node}" score="{score}" resource-discovery="{discovery}"/>"#
+        );
+        let constraint = Constraint::new(xml, vec![resource.to_owned()]);
+        if !self.constraints.contains(&constraint) {
+            self.add_constraints([NewConstraint::Element(constraint)]);
+        }
     }
 
     /// Adds those constraints whose resources exist.

@@ -82,6 +82,9 @@ pub struct Args {
     /// Add random starts, promotions and migrations to the plans: no service may run twice
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
     hostile: bool,
+    /// Let machines lack the software of services, while an operator excludes them, deletes resources and cleans up
+    #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "hostile", "advice", "manifests", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
+    lacking: bool,
     /// Play each seed with the improvements that act by themselves, and without: they must do no harm
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "cib", "from", "select", "shrink", "script", "compare", "plant", "plants"])]
     with_and_without: bool,
@@ -215,6 +218,9 @@ impl Args {
         }
         if self.hostile {
             return Mode::Hostile;
+        }
+        if self.lacking {
+            return Mode::Lacking;
         }
         let Self { halves, watchdogs, disks, aimed, harmless, huge, founding, .. } = *self;
         let flags = SimSettings {

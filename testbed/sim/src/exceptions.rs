@@ -428,6 +428,18 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "renames.rs",
         "rename_some_resource",
     ),
+    (
+        "A service whose probe has ended with an error may be stopped, until an operator cleans that up.",
+        Unknowable,
+        "check/never_ran.rs",
+        "Excuse::ProbeFailed",
+    ),
+    (
+        "A service may be stopped where an agent has tried to start it, even if its software is missing.",
+        Unknowable,
+        "check/never_ran.rs",
+        "Excuse::StartTried",
+    ),
     ("With a hostile engine, only rule 1 applies.", AskedFor, "world.rs", "hostile"),
     ("Only copies of workers run beside their originals.", Gap, "variants.rs", "Twins"),
     (

@@ -35,6 +35,8 @@ pub enum Excuse {
     ScoreNeeded,
     ReplicaUnpromised,
     LogUnproved,
+    ProbeFailed,
+    StartTried,
 }
 
 /// The uses of each excuse in a run. Checks only read the world, so this counts behind a shared reference.

@@ -40,6 +40,7 @@ mod half_open;
 mod harm;
 mod harmless;
 mod hostile;
+mod lacking;
 mod manifests;
 mod members;
 mod memory;
@@ -147,6 +148,7 @@ impl Simulation {
             Mode::Worn => damage::worn_world(self, setup, choices),
             Mode::Grey => grey::world(self, setup, choices),
             Mode::Hostile => hostile::world(self, setup, choices),
+            Mode::Lacking => lacking::world(self, setup, choices),
             _ => World::new(self, setup, choices),
         };
         let finding = find(|| match mode {

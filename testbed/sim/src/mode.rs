@@ -25,6 +25,8 @@ pub enum Mode {
     Grey,
     /// A cluster whose engine plans random starts, promotions and migrations.
     Hostile,
+    /// A cluster whose machines lack the software of some services, and whose operator cleans up.
+    Lacking,
 }
 
 /// The independent choices for a simulated cluster.
@@ -92,6 +94,7 @@ impl Mode {
             Self::Previews | Self::Manifests => Some(Setup::default()),
             Self::Worn => Some(Setup::worn(seed)),
             Self::Grey | Self::Hostile | Self::Advice => Some(Setup::harmful(seed)),
+            Self::Lacking => Some(Setup { operator: Operator::Everyday, ..Setup::harmful(seed) }),
         }
     }
 
@@ -123,6 +126,7 @@ impl Mode {
             Self::Worn => return " --worn".to_owned(),
             Self::Grey => return " --grey".to_owned(),
             Self::Hostile => return " --hostile".to_owned(),
+            Self::Lacking => return " --lacking".to_owned(),
         };
         let size = match size {
             Size::Odd => "",

@@ -148,10 +148,14 @@ pub(super) const OPERATIONS: &[Operation] = &[
         }
     }),
     operation("rename a resource", 6, World::rename_some_resource),
+    operation("exclude the nodes that lack a resource", 8, World::exclude_from_some_resource),
+    operation("clean up all resources", 8, World::clean_up_all),
+    operation("try a resource in maintenance", 12, World::try_resource),
 ];
 
-/// The place of the rename in [`OPERATIONS`]. Other dice decide whether a run has it.
-pub(super) const RENAME: usize = OPERATIONS.len() - 1;
+/// The place of the rename in [`OPERATIONS`]. Other dice decide whether a run has it. Only the mode `--lacking`
+/// has the operations after it.
+pub(super) const RENAME: usize = OPERATIONS.len() - 4;
 
 /// Something that an operator wants.
 #[derive(Clone, Debug)]

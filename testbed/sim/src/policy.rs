@@ -56,10 +56,7 @@ pub fn of(
         Some(Bug::StartBeforeFencing) => Box::new(Changed(without_waiting_for_fencing)),
         Some(Bug::ForgetPromotion) => Box::new(ForgetfulOfPromotion),
         Some(Bug::UnstablePlan) if machine == 0 => Box::new(Changed(in_another_order)),
-        _ => Box::new(Sharing {
-            rests_after_deletion: bug == Some(Bug::NoPlanAfterDeletion),
-            ..Sharing::new(Replanner::default(), plans)
-        }),
+        _ => Box::new(Sharing { bug, ..Sharing::new(Replanner::default(), plans) }),
     }
 }
 
@@ -68,13 +65,12 @@ pub(crate) struct Sharing<P> {
     own: P,
     plans: Option<SharedPlans>,
     inputs: Mutex<Rewriter>,
-    /// The planted bug: the plan after one with a deletion is empty.
-    rests_after_deletion: bool,
+    bug: Option<Bug>,
 }
 
 impl<P> Sharing<P> {
     pub(crate) fn new(own: P, plans: Option<SharedPlans>) -> Self {
-        Self { own, plans, inputs: Mutex::default(), rests_after_deletion: false }
+        Self { own, plans, inputs: Mutex::default(), bug: None }
     }
 }
 
@@ -89,7 +85,7 @@ impl<P: Policy> Policy for Sharing<P> {
         let input = (transition, now.seconds, now.offset, text);
         let mut plans = plans.lock().unwrap_or_else(PoisonError::into_inner);
         let mut planned = plans.entry(input).or_insert_with(plan).clone()?;
-        if self.rests_after_deletion {
+        if self.bug == Some(Bug::NoPlanAfterDeletion) {
             let graphs = plans.values().flatten().map(|earlier| &earlier.graph);
             let previous = graphs.filter(|graph| graph.attributes.transition_id + 1 == transition);
             if previous.flat_map(|graph| &graph.synapses).any(|one| one.action.task == "delete") {
@@ -101,6 +97,9 @@ impl<P: Policy> Policy for Sharing<P> {
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
         self.own.record(cib, action, result);
+        if self.bug == Some(Bug::DoubtAbsence) {
+            hide_absences_from_cleanups(cib);
+        }
     }
 
     fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
@@ -134,6 +133,16 @@ impl<P: Policy> Policy for Sharing<P> {
 
     fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
         self.own.prospects(cib, now)
+    }
+}
+
+/// Pads the status of each "not installed". The engine still reads that number, and a cleanup does not. So the two
+/// disagree about what is absent, as they did in version 0.1.
+fn hide_absences_from_cleanups(cib: &mut Document) {
+    let is_absence = |entry: &_| cib.attr(*entry, "rc-code") == Some("5");
+    for entry in Vec::from_iter(cib.descendants(cib.root()).filter(is_absence)) {
+        let status = format!(" {}", cib.attr(entry, "op-status").unwrap_or_default().trim());
+        cib.set_attr(entry, "op-status", &status);
     }
 }
 

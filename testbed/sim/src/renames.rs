@@ -50,9 +50,12 @@ pub(super) fn allow(simulation: &Simulation, scenario: &mut Scenario) {
 
 /// The name of a top-level resource, of one of its primitives or of one of their services, after a rename.
 fn renamed(name: &str, old: &str, new: &str) -> Option<String> {
-    let end =
-        name.strip_prefix(old).filter(|end| !end.starts_with(|c: char| c.is_ascii_digit()))?;
-    Some(format!("{new}{end}"))
+    is_named_after(name, old).then(|| name.replacen(old, new, 1))
+}
+
+/// Whether a name is that of a top-level resource, of one of its primitives or of one of their services.
+pub(super) fn is_named_after(name: &str, resource: &str) -> bool {
+    name.strip_prefix(resource).is_some_and(|end| !end.starts_with(|c: char| c.is_ascii_digit()))
 }
 
 pub(super) fn rename_keys<T>(map: &mut BTreeMap<String, T>, old: &str, new: &str) {

@@ -55,6 +55,7 @@ fn mode_without_flag(line: &str) -> Option<Mode> {
         Mode::Worn,
         Mode::Grey,
         Mode::Hostile,
+        Mode::Lacking,
     ]
     .into_iter()
     .find(|mode| mode.options().trim() == option)

@@ -27,6 +27,7 @@ use super::half_open::HalfOpen;
 use super::harm::Conditions;
 use super::harmless::Harmless;
 use super::hostile::Hostile;
+use super::lacking::Lacking;
 use super::memory::Memory;
 use super::mode::{Faults, Fencing, Operator, Setup, Size};
 use super::moments::Aim;
@@ -127,6 +128,7 @@ pub(super) struct World {
     /// The troubles of a run with or without the improvements.
     pub(super) conditions: Option<Conditions>,
     pub(super) hostile: Option<Hostile>,
+    pub(super) lacking: Lacking,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The log indexes and machines of the services that have left the cluster.
@@ -233,6 +235,7 @@ impl World {
             harmless,
             conditions: None,
             hostile: None,
+            lacking: Lacking::default(),
             next_number: 1,
             runs: BTreeMap::new(),
             releases: BTreeSet::new(),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use lockstep_engine::parse::Rewriter;
 use lockstep_engine::places;
+use lockstep_model::cluster::command::{Command, Entry};
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::Effect;
 
@@ -103,6 +104,11 @@ impl LogChecks {
         self.entries.values()
     }
 
+    /// The command that controllers have applied at an index.
+    pub(super) fn command(&self, index: u64) -> Option<Command> {
+        Some(Entry::decode(self.entries.get(&index)?).ok()?.command)
+    }
+
     /// A controller's whole state at an index.
     pub(crate) fn state(
         &mut self,
@@ -134,6 +140,7 @@ impl World {
             self.violate("5 (all controllers agree)", what);
         }
         self.follow_names(machine, index);
+        self.follow_doubts(machine, index);
         self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
         self.check_node_states(machine, effects);

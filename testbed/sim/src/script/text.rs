@@ -25,7 +25,7 @@ pub(crate) enum ScriptError {
     #[error(transparent)]
     Syntax(#[from] toml::de::Error),
     #[error(
-        "scripts have no mode '{0}': write \"\", \"--mixed\", \"--worn\" or \"--grey\", and the rest in [cluster]"
+        "scripts have no mode '{0}': write \"\", \"--mixed\", \"--worn\", \"--grey\", \"--hostile\" or \"--lacking\", and the rest in [cluster]"
     )]
     Mode(String),
     #[error("no bug '{0}' can be planted; `--plant list` names those that can")]
@@ -98,8 +98,14 @@ impl FromStr for Script {
 }
 
 fn read_mode(options: &str) -> Option<Mode> {
-    let modes =
-        [Mode::Cluster(Setup::default()), Mode::Mixed, Mode::Worn, Mode::Grey, Mode::Hostile];
+    let modes = [
+        Mode::Cluster(Setup::default()),
+        Mode::Mixed,
+        Mode::Worn,
+        Mode::Grey,
+        Mode::Hostile,
+        Mode::Lacking,
+    ];
     modes.into_iter().find(|mode| mode.options().trim() == options)
 }
 
