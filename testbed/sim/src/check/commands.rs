@@ -149,6 +149,19 @@ impl World {
         }
     }
 
+    /// A controller has applied an entry. Only the operator's command in that entry may let a service leave the cluster.
+    pub(super) fn check_releases(&mut self, machine: MachineId, index: u64, effects: &[Effect]) {
+        for effect in effects {
+            let Effect::Event(event) = effect else { continue };
+            let What::Released { resource, node } = &event.what else { continue };
+            let Some(controller) = &self.machines[machine].controller else { return };
+            let (cib, typed) = (controller.core.cluster().cib(), self.checks.log.command(index));
+            if !typed.as_ref().is_some_and(|typed| asks_for_release(typed, cib, node, resource)) {
+                self.violate(RULE, format!("{resource} is released on {node} by {typed:?}"));
+            }
+        }
+    }
+
     /// An executor is about to carry out an order.
     pub(crate) fn check_not_removed(&mut self, machine: MachineId, operation: &Operation) {
         let life = self.process(machine, Part::Executor).life;
@@ -164,9 +177,22 @@ impl World {
     }
 }
 
+/// Whether a command is the waiver: a refresh that names a deleted resource, on a node in maintenance.
+fn asks_for_release(typed: &Command, cib: &Document, node: &str, service: &str) -> bool {
+    let Command::Cleanup { what } = typed else { return false };
+    let id = primitive_of(service);
+    what.everything
+        && what.resource.as_deref().map(primitive_of) == Some(id)
+        && what.node.as_ref().is_none_or(|named| named == node)
+        && edit::resource(cib, id).is_none()
+        && is_in_maintenance(cib, node)
+}
+
 pub(super) fn is_in_maintenance(cib: &Document, node: &str) -> bool {
     [status::option(cib, "maintenance-mode"), attributes::permanent(cib, node, "maintenance")]
-        .contains(&Some("true"))
+        .into_iter()
+        .flatten()
+        .any(edit::is_true)
 }
 
 fn is_unmanaged(cib: &Document, node: &str, service: &str) -> bool {
@@ -203,5 +229,35 @@ fn is_in_effect(command: &Command, cluster: &Cluster) -> bool {
             !cluster.is_held(node)
         }
         _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use lockstep_engine::parse::Limits;
+
+    use super::*;
+
+    #[test]
+    fn only_a_refresh_of_a_deleted_resource_in_maintenance_asks_for_a_release() {
+        let xml = r#"<cib><configuration><nodes><node id="2" uname="n2"/><node id="1" uname="n1">
+            <instance_attributes id="i"><nvpair id="m" name="maintenance" value="true"/></instance_attributes></node></nodes>
+            <resources><primitive id="kept" class="ocf" provider="sim" type="Dummy"/></resources></configuration></cib>"#;
+        let cib = Document::parse(xml.as_bytes(), &Limits::default()).unwrap();
+        let asks = |what: Cleanup, node, service| {
+            asks_for_release(&Command::Cleanup { what }, &cib, node, service)
+        };
+        let refresh = |id: &str| Cleanup {
+            resource: Some(id.into()),
+            everything: true,
+            ..Cleanup::default()
+        };
+        assert!(asks(refresh("db"), "n1", "db"));
+        assert!(!asks(refresh("db"), "n2", "db"));
+        assert!(!asks(refresh("db"), "n1", "web"));
+        assert!(!asks(refresh("kept"), "n1", "kept"));
+        assert!(!asks(Cleanup { everything: false, ..refresh("db") }, "n1", "db"));
+        assert!(!asks(Cleanup { resource: None, ..refresh("db") }, "n1", "db"));
+        assert!(!asks(Cleanup { node: Some("n2".into()), ..refresh("db") }, "n1", "db"));
     }
 }

@@ -143,6 +143,7 @@ impl World {
         self.follow_doubts(machine, index);
         self.check_lives(machine, index);
         self.check_fence_requests(machine, effects);
+        self.check_releases(machine, index, effects);
         self.check_node_states(machine, effects);
         self.check_waits(machine, effects);
     }
