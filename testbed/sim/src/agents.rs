@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
 use super::check::primitive_of;
-use super::cib::STATEFUL;
+use super::cib;
 use super::moments::{Moment, Target};
 use super::runbooks::Unit;
 use super::script::Source;
@@ -744,7 +744,7 @@ fn is_unfencing(operation: &Operation) -> bool {
 
 /// Whether an agent knows promotion, and reloads its parameters.
 fn is_stateful(operation: &Operation) -> bool {
-    operation.agent.kind.ends_with(STATEFUL)
+    cib::is_stateful(&operation.agent.kind)
 }
 
 /// The steps of a run in order, from their times and that of its end.

@@ -22,6 +22,9 @@ pub(super) const PROVIDER: &str = "sim";
 /// The agent of promotables.
 pub(super) const STATEFUL: &str = "Stateful";
 
+/// Another one, whose primary the cluster knows to come back empty.
+pub(super) const REDIS: &str = "redis";
+
 /// Prefix for the name of an agent that does not exist.
 pub(super) const MISSPELT: &str = "Misspelt";
 
@@ -163,6 +166,8 @@ pub(super) struct Configuration {
     pub(super) added_disks: u64,
     /// Whether primitives that do not migrate have `resource-discovery=never` on the node that they prefer.
     pub(super) skips_probes: bool,
+    /// The agent of promotables.
+    pub(super) stateful_agent: &'static str,
     /// Whether machines reset themselves, and no device fences them.
     pub(super) watchdogs: bool,
     /// The shared disks that replace the fence devices.
@@ -206,6 +211,7 @@ impl Configuration {
             fences_storage: false,
             added_disks: 0,
             skips_probes: false,
+            stateful_agent: STATEFUL,
             watchdogs: false,
             shared_disks: None,
             without_quorum: policy_without_quorum(random, dated),
@@ -456,6 +462,11 @@ impl Configuration {
     pub(super) fn has_levels(&self) -> bool {
         self.variant == Some(Variant::Levels)
     }
+}
+
+/// Whether the name of an agent or a service is that of a promotable.
+pub(super) fn is_stateful(name: &str) -> bool {
+    [STATEFUL, REDIS].iter().any(|agent| name.contains(agent))
 }
 
 /// Draws a value for `no-quorum-policy`. Without `any` only values that end no service: for runs in

@@ -2,12 +2,15 @@
 //!
 //! Both runs are equal until the cluster has settled. Then the same faults strike the same targets at the same times.
 //! Only what clients would see is compared: fencings, interruptions and outages.
+//!
+//! A seed has two stories: one for the improvements that act in any cluster, and one for a single [`Subject`].
 
 mod conditions;
 #[cfg(test)]
 mod improvements;
 mod play;
 mod story;
+mod subjects;
 mod switches;
 mod verdict;
 
@@ -16,13 +19,14 @@ use std::ops::ControlFlow::{Break, Continue};
 
 pub(super) use self::conditions::Conditions;
 use self::play::{Trial, play};
-use self::switches::Improvements;
-use self::verdict::{HARMS, Harm};
+use self::subjects::Subject;
+use self::switches::{Improvements, Side};
+use self::verdict::Harm;
 use super::campaign::in_parallel;
 use super::output::say;
 use super::{Finding, Simulation};
 
-/// The result of one seed.
+/// The result of one story.
 enum Comparison {
     /// The configuration moves its services with each plan, so interruptions prove nothing.
     Restless,
@@ -42,10 +46,11 @@ struct Tally {
     fencings: [u64; 2],
 }
 
-fn compare(simulation: &Simulation) -> Comparison {
+fn compare(simulation: &Simulation, subject: Option<Subject>) -> Comparison {
+    let side = |improvements| Side { improvements, subject };
     let both = || {
-        let Some(with) = play(simulation, Improvements::With, None)? else { return Ok(None) };
-        let without = play(simulation, Improvements::Without, Some(with.end_us))?;
+        let Some(with) = play(simulation, side(Improvements::With), None)? else { return Ok(None) };
+        let without = play(simulation, side(Improvements::Without), Some(with.end_us))?;
         Ok(without.map(|without| Box::new([with, without])))
     };
     let mut trials = None;
@@ -57,13 +62,18 @@ fn compare(simulation: &Simulation) -> Comparison {
 
 /// Compares seeds until `enough` have findings, and prints the result. Returns whether none has one.
 pub(super) fn run(simulations: &[Simulation], jobs: usize, enough: usize) -> bool {
-    let mut tally = Tally::default();
-    in_parallel(simulations, jobs, compare, |simulation, comparison| {
-        tally.add(simulation.seed, comparison);
-        if tally.findings.len() < enough { Continue(()) } else { Break(()) }
+    let stories = simulations.iter().flat_map(|it| [(it, None), (it, Some(Subject::of(it.seed)))]);
+    let mut tallies = BTreeMap::<_, Tally>::new();
+    let work = |&(simulation, subject): &_| compare(simulation, subject);
+    in_parallel(&Vec::from_iter(stories), jobs, work, |(simulation, subject), comparison| {
+        tallies.entry(*subject).or_default().add(simulation.seed, comparison);
+        let found: usize = tallies.values().map(|tally| tally.findings.len()).sum();
+        if found < enough { Continue(()) } else { Break(()) }
     });
-    tally.print();
-    tally.findings.is_empty()
+    for (subject, tally) in &tallies {
+        tally.print(subject.map_or("the improvements of any cluster", Subject::name));
+    }
+    tallies.values().all(|tally| tally.findings.is_empty())
 }
 
 impl Tally {
@@ -91,14 +101,13 @@ impl Tally {
         }
     }
 
-    fn print(&self) {
+    fn print(&self, subject: &str) {
         let Self { seeds, restless, findings, fencings, .. } = self;
         let [with_s, without_s] = self.outage_us.map(|outage_us| outage_us / 1_000_000);
-        say!("{seeds} seeds, {} with findings, {restless} without rest", findings.len());
-        say!("with the improvements: {with_s} s of outage, {} fencings", fencings[0]);
-        say!("without them: {without_s} s of outage, {} fencings", fencings[1]);
-        for harm in HARMS {
-            let seeds = self.harms.get(&harm).map_or(&[][..], Vec::as_slice);
+        say!("{subject}: {seeds} seeds, {} with findings, {restless} without rest", findings.len());
+        say!("  with: {with_s} s of outage, {} fencings", fencings[0]);
+        say!("  without: {without_s} s of outage, {} fencings", fencings[1]);
+        for (harm, seeds) in &self.harms {
             let example = seeds.iter().min().map(|seed| format!(", first in seed {seed}"));
             say!("{:>5} {}{}", seeds.len(), harm.text(), example.unwrap_or_default());
         }

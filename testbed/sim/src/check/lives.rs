@@ -9,7 +9,7 @@ use lockstep_model::cluster::{Cluster, view};
 use lockstep_model::controller::Input;
 use lockstep_model::orders::{ConnectionId, FromExecutor};
 
-use super::super::cib::STATEFUL;
+use super::super::cib::is_stateful;
 use super::super::excuses::Excuse;
 use super::super::world::{MachineId, Part, Process, ServiceRole, World};
 use super::commands::is_in_maintenance;
@@ -216,7 +216,7 @@ impl World {
         };
         // The policy `demote` lets the unpromoted instances of a promotable clone run.
         let may_run = |service: &str, role: ServiceRole| {
-            policy == Some("demote") && role == ServiceRole::Started && service.contains(STATEFUL)
+            policy == Some("demote") && role == ServiceRole::Started && is_stateful(service)
         };
         let mut running = state
             .services

@@ -3,8 +3,7 @@
 use std::fmt::Write;
 
 use super::{
-    ACTION_TIMEOUT_S, Configuration, FENCING_TIMEOUT_S, MISSPELT, PROVIDER, Resource, STATEFUL,
-    Shape,
+    ACTION_TIMEOUT_S, Configuration, FENCING_TIMEOUT_S, MISSPELT, PROVIDER, Resource, Shape,
 };
 use crate::{shared_disks, supplies, watchdog};
 
@@ -217,7 +216,7 @@ impl Resource {
 
     fn primitive(&self, xml: &mut String, id: &str, meta: &[(&str, String)], all: &Configuration) {
         let stateful = matches!(self.shape, Shape::Promotable(_));
-        let kind = if stateful { STATEFUL } else { "Dummy" };
+        let kind = if stateful { all.stateful_agent } else { "Dummy" };
         let other = if self.version / 2 % 2 == 1 { OTHER } else { "" };
         let other = if self.is_misspelt { MISSPELT } else { other };
         let _ = write!(

@@ -6,17 +6,23 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::host::executor::Input;
 use lockstep_model::cluster::command::{Command, Lifetime};
+use lockstep_model::operation::{self, Relocation, Step};
 use lockstep_model::orders::{NEVER_ANSWERED, Operation, Outcome, ResultCode, Status};
 
 use super::story::{Ailment, SECOND_US, Trouble};
+use super::subjects::Subject;
+use super::switches::Side;
 use crate::broken_agents::Course;
 use crate::network::Cut;
+use crate::previews::cluster;
 use crate::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
 /// Time until a crashing process ends, in microseconds.
 const CRASH_US: u64 = 3 * SECOND_US;
 /// Time of a start that is slow or fails, in microseconds.
 const SLOW_START_US: u64 = 10 * SECOND_US;
+/// Time of a slow stop, in microseconds. It is above the timeout for resources that are not configured.
+const SLOW_STOP_US: u64 = 22 * SECOND_US;
 /// Time until a health check with the default settings fails, and its warm-up, in microseconds.
 const CHECK_US: u64 = 6 * SECOND_US;
 const WARM_UP_US: u64 = 60 * SECOND_US;
@@ -24,6 +30,7 @@ const WARM_UP_US: u64 = 60 * SECOND_US;
 /// The present troubles of a world, and their effects.
 #[derive(Default)]
 pub(crate) struct Conditions {
+    pub(super) side: Side,
     troubles: Vec<Trouble>,
     processes: BTreeMap<MachineId, BTreeMap<String, Process>>,
     /// When a trouble has last given the cluster a reason to start or stop a service.
@@ -55,6 +62,19 @@ fn primitive_of(service: &str) -> &str {
 fn isolation(machine: MachineId, machines: usize) -> Cut {
     let ways = (0..machines).flat_map(|other| [(machine, other), (other, machine)]);
     Cut { ways: ways.collect(), only_controllers: false }
+}
+
+fn split(voters: usize) -> Cut {
+    let pairs = (0..voters / 2).flat_map(|one| (voters / 2..voters).map(move |other| (one, other)));
+    let ways = pairs.flat_map(|(one, other)| [(one, other), (other, one)]);
+    Cut { ways: ways.collect(), only_controllers: false }
+}
+
+fn slow_stop(timeout_us: u64) -> Course {
+    if timeout_us > SLOW_STOP_US {
+        return (Some(SLOW_STOP_US - 1), SLOW_STOP_US, None);
+    }
+    (None, timeout_us, Some(Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, "")))
 }
 
 impl Conditions {
@@ -105,6 +125,12 @@ impl World {
         self.conditions().troubles.push(trouble.clone());
         match *trouble {
             Trouble::Silence(machine) => self.network.cut(&isolation(machine, self.machines.len())),
+            Trouble::Split => {
+                self.network.cut(&split(self.scenario.voters));
+                self.needs_recovery();
+            }
+            Trouble::Deletion(ref resource) => self.take(&Step::Delete(resource.clone())),
+            Trouble::Move(ref resource) => self.move_away(resource),
             Trouble::PowerCut(machine) => {
                 self.machines[machine].unplugged_until = self.now + SECOND_US;
                 self.power_off(machine);
@@ -134,6 +160,10 @@ impl World {
             Trouble::Silence(machine) => {
                 self.network.mend(&isolation(machine, self.machines.len()))
             }
+            Trouble::Split => {
+                self.network.mend(&split(self.scenario.voters));
+                self.needs_recovery();
+            }
             Trouble::PowerCut(machine) => {
                 self.after(SECOND_US, Event::PowerOn(machine));
                 self.needs_recovery();
@@ -141,7 +171,7 @@ impl World {
             Trouble::FullDisk(machine) => self.set_room(machine, None),
             Trouble::HalfBroken(grey) => self.end_grey(grey),
             Trouble::Standby(machine) => self.ask_for_standby(machine, "off"),
-            Trouble::Service(..) => {}
+            Trouble::Deletion(_) | Trouble::Move(_) | Trouble::Service(..) => {}
         }
     }
 
@@ -172,10 +202,17 @@ impl World {
         }
     }
 
-    /// The course of a start that a trouble concerns.
+    /// The course of a start or a stop that a trouble concerns.
     pub(crate) fn play_ailing(&mut self, machine: MachineId, call: &Operation) -> Option<Course> {
-        let conditions = self.conditions.as_mut().filter(|_| call.task == "start")?;
-        let primitive = primitive_of(&call.resource);
+        let (conditions, primitive) = (self.conditions.as_mut()?, primitive_of(&call.resource));
+        match call.task.as_str() {
+            "start" => {}
+            "stop" if conditions.has(machine, primitive, Ailment::StopsSlowly) => {
+                self.needs_recovery();
+                return Some(slow_stop(call.timeout_ms * 1_000));
+            }
+            _ => return None,
+        }
         *conditions.process(machine, primitive) = Process::default();
         let course = if conditions.has(machine, primitive, Ailment::FailsToStart) {
             let failure = Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Done, "it is broken");
@@ -221,6 +258,29 @@ impl World {
             value: Some(value.to_owned()),
             lifetime: Lifetime::Permanent,
         });
+    }
+
+    /// Does what `resource move` does, or else `resource ban`.
+    fn move_away(&mut self, resource: &str) {
+        let relocation = Relocation::new(resource, None);
+        let operation = if self.conditions().side.lacks(Subject::Moves) {
+            operation::Operation::Ban(relocation)
+        } else {
+            operation::Operation::Move { relocation, force: false }
+        };
+        let Some((leader, cluster)) = self.leader().zip(cluster(self)) else { return };
+        if let Ok(steps) = operation.steps(cluster.cib(), self.time_at(leader)) {
+            self.take(&steps.last);
+        }
+    }
+
+    /// Changes the leader's configuration.
+    fn take(&mut self, step: &Step) {
+        let Some((leader, cluster)) = self.leader().zip(cluster(self)) else { return };
+        let mut cib = cluster.cib().clone();
+        step.apply(&mut cib, self.time_at(leader)).expect("the resource is configured");
+        self.needs_recovery();
+        self.insist_on(Command::ReplaceConfig { expected: None, cib: cib.to_xml().into_bytes() });
     }
 
     /// Repeats a command until it is in the log.

@@ -154,7 +154,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a deleted service stops before its file system, and has its former time for that",
         harm: "a stop that hangs is given up later, and other stops and new services wait for it",
         switch: NONE,
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "pauses of repeated actions",
@@ -190,7 +190,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a machine with two power supplies does not survive its fencing",
         harm: "of two devices for the same outlet, both have to work",
         switch: "fencing levels",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "the head start",
@@ -199,7 +199,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "two halves that lose contact do not switch each other off",
         harm: "the services of the first machine are recovered 5 s later, or 30 s in a cloud, unless a device proves that it is off",
         switch: "a delay for one of the machines",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "fencing from unhealthy nodes",
@@ -208,7 +208,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a node is fenced although the others have bad health",
         harm: "an overloaded node runs the fence agent slowly",
         switch: "a location constraint",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "reboots in two steps",
@@ -289,7 +289,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a moved service returns if its new node fails",
         harm: "it moves once more when that node is back",
         switch: "`resource ban`",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "staying after a failed migration",
@@ -352,7 +352,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a crash of a Redis primary does not empty its replicas",
         harm: "the services that run with the primary move; a Redis that saves every write loses those that no replica had",
         switch: NONE,
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "rights by need",

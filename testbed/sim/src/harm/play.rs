@@ -7,12 +7,11 @@ use lockstep_daemon::host::config::Timers;
 use lockstep_model::cluster::nodes::unsteady::UNSTEADY;
 use lockstep_model::controller::Patience;
 
-use super::Conditions;
 use super::conditions::running;
 use super::story::{SECOND_US, Story};
-use super::switches::Improvements;
+use super::subjects::Subject;
+use super::switches::{Improvements, Side};
 use crate::cib::Configuration;
-use crate::mode::Setup;
 use crate::script::Choices;
 use crate::world::{World, note};
 use crate::{Finding, Profile, Simulation};
@@ -47,10 +46,11 @@ pub(super) struct Record {
 }
 
 /// A random cluster without faults of its own, and with the timers of bare metal or of a hypervisor.
-fn world(simulation: &Simulation, random: &mut Random) -> World {
+fn world(simulation: &Simulation, side: Side, random: &mut Random) -> World {
     let calm = Simulation { profile: Some(Profile::Calm), ..simulation.clone() };
-    let mut world = World::new(&calm, Setup::default(), Choices::default());
-    world.conditions = Some(Conditions::default());
+    let setup = side.subject.map(Subject::setup).unwrap_or_default();
+    let mut world = World::new(&calm, setup, Choices::default());
+    world.conditions().side = side;
     let timers =
         if random.per_mille(700) { Timers::with_node_lost_ms(5_000) } else { Timers::default() };
     world.scenario.node_lost_ms = timers.node_lost_ms;
@@ -69,6 +69,9 @@ fn world(simulation: &Simulation, random: &mut Random) -> World {
             configuration.preferences.insert(resource.id.clone(), (node, 200));
         }
     }
+    if let Some(subject) = side.subject {
+        subject.prepare(side.improvements, &mut configuration, random);
+    }
     world.configuration = configuration;
     world
 }
@@ -76,22 +79,23 @@ fn world(simulation: &Simulation, random: &mut Random) -> World {
 /// Plays the story of a seed, for `end_us` or until the cluster has forgotten it. `None` if the cluster has no rest.
 pub(super) fn play(
     simulation: &Simulation,
-    improvements: Improvements,
+    side: Side,
     end_us: Option<u64>,
 ) -> Result<Option<Trial>, Finding> {
     let mut random = Random::new(simulation.seed ^ 0x00ba_d1de);
-    let mut world = world(simulation, &mut random);
+    let mut world = world(simulation, side, &mut random);
     world.run()?;
     if world.has_no_rest() {
         return Ok(None);
     }
     world.give_up_changes();
-    let story = Story::draw(&mut random, &world);
-    note!(world, "{improvements:?} the improvements: {story}");
-    world.switch(improvements, &story);
-    let services = world.configuration.limits.keys().map(|id| (id.clone(), Record::default()));
-    let trial = Trial { story, services: services.collect(), fencings: 0, end_us: 0 };
-    let mut player = Player { began_us: world.now, world, improvements, trial };
+    let story = Story::draw(&mut random, &world, side.subject);
+    note!(world, "{side:?}: {story}");
+    world.switch(side, &story);
+    let services = world.configuration.limits.keys().filter(|id| !story.deletes(id));
+    let services = services.map(|id| (id.clone(), Record::default())).collect();
+    let trial = Trial { story, services, fencings: 0, end_us: 0 };
+    let mut player = Player { began_us: world.now, world, side, trial };
     player.play_until(end_us.unwrap_or(player.trial.story.length_us() + AFTERMATH_US))?;
     let remembers = |cib: String| cib.contains("fail-count-") || cib.contains(UNSTEADY);
     if end_us.is_none() && player.world.latest_cib().is_some_and(remembers) {
@@ -102,7 +106,7 @@ pub(super) fn play(
 
 struct Player {
     world: World,
-    improvements: Improvements,
+    side: Side,
     began_us: u64,
     trial: Trial,
 }
@@ -132,13 +136,13 @@ impl Player {
     }
 
     fn run_until(&mut self, until_us: u64) -> Result<(), Finding> {
-        if self.improvements == Improvements::Without {
+        if self.side.general() == Improvements::Without {
             self.world.forgo_overtaking();
         }
         while self.world.now < until_us {
             let step = self.world.try_step();
             // The rules count on the improvements.
-            if self.improvements == Improvements::With {
+            if self.side.improvements == Improvements::With {
                 step?;
             }
         }

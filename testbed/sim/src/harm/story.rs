@@ -4,7 +4,9 @@ use std::fmt;
 
 use lockstep_consensus::random::Random;
 
+use super::subjects::Subject;
 use crate::grey::Grey;
+use crate::renames::is_named_after;
 use crate::world::{MachineId, World};
 
 pub(super) const SECOND_US: u64 = 1_000_000;
@@ -17,11 +19,17 @@ const LASTING_SILENCES: u64 = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Trouble {
     Silence(MachineId),
+    /// The two halves of the voters lose contact.
+    Split,
     PowerCut(MachineId),
     FullDisk(MachineId),
     HalfBroken(Grey),
     /// An operator empties this machine.
     Standby(MachineId),
+    /// An operator deletes this resource from the configuration, without a stop before.
+    Deletion(String),
+    /// An operator moves this resource away from its node.
+    Move(String),
     /// A primitive has this ailment on one machine, or on all of them because its back end is away.
     Service(String, Ailment, Option<MachineId>),
 }
@@ -38,6 +46,7 @@ pub(super) enum Ailment {
     Errs,
     FailsToStart,
     StartsSlowly,
+    StopsSlowly,
 }
 
 /// A trouble and its time, in microseconds from the beginning of the story.
@@ -59,15 +68,18 @@ pub(super) struct Story {
 }
 
 impl Story {
-    /// Draws one kind of trouble for a settled cluster, or two that overlap.
-    pub(super) fn draw(random: &mut Random, world: &World) -> Self {
+    /// Draws one kind of trouble for a settled cluster, or two that overlap. The first one suits the subject.
+    pub(super) fn draw(random: &mut Random, world: &World, subject: Option<Subject>) -> Self {
         let mut story = Self {
             node_lost_ms: world.scenario.node_lost_ms,
             has_health_checks: random.per_mille(500),
             has_lasting_silences: false,
             episodes: Vec::new(),
         };
-        story.add(random, world, FIRST_US);
+        match subject {
+            Some(subject) => story.add_for(subject, random, world),
+            None => story.add(random, world, FIRST_US),
+        }
         if random.per_mille(400) {
             let from_us = FIRST_US + random.below(40 * SECOND_US);
             story.add(random, world, from_us);
@@ -78,6 +90,18 @@ impl Story {
     /// The time of its last change.
     pub(super) fn length_us(&self) -> u64 {
         self.episodes.iter().map(|it| it.until_us.unwrap_or(it.from_us)).max().unwrap_or(0)
+    }
+
+    /// Whether an operator deletes a primitive.
+    pub(super) fn deletes(&self, primitive: &str) -> bool {
+        let mut troubles = self.episodes.iter().map(|episode| &episode.trouble);
+        troubles.any(|it| matches!(it, Trouble::Deletion(id) if is_named_after(primitive, id)))
+    }
+
+    fn add_for(&mut self, subject: Subject, random: &mut Random, world: &World) {
+        let until_us = Some(FIRST_US + (30 + random.below(60)) * SECOND_US);
+        let episode = |trouble| Episode { trouble, from_us: FIRST_US, until_us };
+        self.episodes.extend(subject.troubles(random, world).into_iter().map(episode));
     }
 
     fn add(&mut self, random: &mut Random, world: &World, from_us: u64) {
@@ -130,7 +154,7 @@ impl Story {
 
 impl Trouble {
     fn takes_a_vote(&self) -> bool {
-        !matches!(self, Self::Standby(_) | Self::Service(..))
+        !matches!(self, Self::Standby(_) | Self::Deletion(_) | Self::Move(_) | Self::Service(..))
     }
 }
 

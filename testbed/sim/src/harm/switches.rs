@@ -12,17 +12,39 @@ use lockstep_model::cluster::plans::prospects::Prospects;
 use lockstep_model::edit;
 
 use super::story::Story;
+use super::subjects::Subject;
 use crate::world::World;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Improvements {
+    #[default]
     With,
     Without,
 }
 
+/// One of the two runs of a story.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Side {
+    pub(super) improvements: Improvements,
+    /// The only improvement that is switched. Without one, all that act in any cluster are.
+    pub(super) subject: Option<Subject>,
+}
+
+impl Side {
+    /// The state of the improvements that act in any cluster.
+    pub(super) fn general(self) -> Improvements {
+        if self.subject.is_some() { Improvements::With } else { self.improvements }
+    }
+
+    pub(super) fn lacks(self, subject: Subject) -> bool {
+        self.subject == Some(subject) && self.improvements == Improvements::Without
+    }
+}
+
 impl World {
     /// Replaces the configuration by one with the product's timeouts, and with or without the improvements.
-    pub(super) fn switch(&mut self, improvements: Improvements, story: &Story) {
+    pub(super) fn switch(&mut self, side: Side, story: &Story) {
+        let improvements = side.general();
         let xml = self.configuration.to_xml();
         let mut cib = Document::parse(xml.as_bytes(), &Limits::default()).expect("it is XML");
         edit::option::unset(&mut cib, "cluster-recheck-interval");
@@ -47,6 +69,9 @@ impl World {
             }
             Improvements::Without => edit::option::set(&mut cib, CurePolicy::OPTION, "warn"),
         }
+        if let Some(subject) = side.subject {
+            subject.switch(side.improvements, &mut cib);
+        }
         self.insist_on(Command::ReplaceConfig { expected: None, cib: cib.to_xml().into_bytes() });
     }
 
@@ -57,41 +82,53 @@ impl World {
     }
 
     pub(crate) fn with_switches(&self, policy: Box<dyn Policy>) -> Box<dyn Policy> {
-        if self.conditions.is_some() { Box::new(Switched(policy)) } else { policy }
+        match &self.conditions {
+            Some(conditions) => Box::new(Switched { own: policy, side: conditions.side }),
+            None => policy,
+        }
     }
 }
 
 /// An engine that gives no reason for follow-ups and inquiries while the cures only warn. That switch is in the
 /// configuration, so a controller that reads its log again decides as before.
-struct Switched(Box<dyn Policy>);
+struct Switched {
+    own: Box<dyn Policy>,
+    side: Side,
+}
 
 #[deny(clippy::missing_trait_methods)]
 impl Policy for Switched {
     fn comes_to_rest(&self, cib: &Document, now: Timestamp) -> bool {
-        CurePolicy::of(cib) == CurePolicy::Act && self.0.comes_to_rest(cib, now)
+        CurePolicy::of(cib) == CurePolicy::Act && self.own.comes_to_rest(cib, now)
     }
 
     fn migratable(&self, cib: &Document) -> BTreeSet<String> {
         match CurePolicy::of(cib) {
-            CurePolicy::Act => self.0.migratable(cib),
+            CurePolicy::Act => self.own.migratable(cib),
             CurePolicy::Warn => BTreeSet::new(),
         }
     }
 
     fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
-        self.0.plan(cib, transition, now)
+        // Only a retirement asks how everything would stop. Without an answer, the leader follows the plan alone.
+        if self.side.lacks(Subject::Retirement)
+            && edit::option::get(cib, "stop-all-resources").is_some()
+        {
+            return Err("retirement is switched off".to_owned());
+        }
+        self.own.plan(cib, transition, now)
     }
 
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
-        self.0.record(cib, action, result);
+        self.own.record(cib, action, result);
     }
 
     fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
-        self.0.record_fencing(cib, node, operation);
+        self.own.record_fencing(cib, node, operation);
     }
 
     fn remote_nodes(&self, cib: &Document) -> BTreeMap<String, Reached> {
-        self.0.remote_nodes(cib)
+        self.own.remote_nodes(cib)
     }
 
     fn ample_nodes(
@@ -100,14 +137,14 @@ impl Policy for Switched {
         now: Timestamp,
         arrivals: &BTreeSet<(&str, &str)>,
     ) -> BTreeSet<String> {
-        self.0.ample_nodes(cib, now, arrivals)
+        self.own.ample_nodes(cib, now, arrivals)
     }
 
     fn independent_clones(&self, cib: &Document, now: Timestamp) -> BTreeSet<String> {
-        self.0.independent_clones(cib, now)
+        self.own.independent_clones(cib, now)
     }
 
     fn prospects(&self, cib: &Document, now: Timestamp) -> Prospects {
-        self.0.prospects(cib, now)
+        self.own.prospects(cib, now)
     }
 }

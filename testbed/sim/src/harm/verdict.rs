@@ -18,9 +18,6 @@ pub(super) enum Harm {
     Emptied,
 }
 
-pub(super) const HARMS: [Harm; 5] =
-    [Harm::Fencing, Harm::Interruption, Harm::LongerOutage, Harm::TakenAlong, Harm::Emptied];
-
 impl Harm {
     pub(super) fn text(self) -> &'static str {
         match self {
