@@ -1,11 +1,13 @@
 //! A controller in this process, with real sockets on loopback. It has [`CIB`] and no executor.
 
 use std::io::{ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener};
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
 use lockstep_base::clock::Clock;
+use lockstep_daemon::api::socket;
 use lockstep_daemon::host::config::Config;
 use lockstep_daemon::host::security::files::{self, Files};
 use lockstep_daemon::server::daemon::{self, ExecutorProgram};
@@ -70,20 +72,23 @@ impl Controller {
             panic!("the controller has ended: {ended:?}");
         });
         let controller = Self { runtime, folder, files, address, api, page };
-        while TcpStream::connect(api).is_err() || !controller.get("/v1/cib").contains("enable-acl")
-        {
+        while controller.connect().is_none() || !controller.get("/v1/cib").contains("enable-acl") {
             std::thread::yield_now();
         }
         controller
     }
 
-    /// Sends these bytes to the API.
+    fn connect(&self) -> Option<UnixStream> {
+        socket::paths(self.api).iter().find_map(|path| UnixStream::connect(path).ok())
+    }
+
+    /// Sends these bytes to the API's socket.
     ///
     /// # Panics
     /// If there is no answer.
     #[must_use]
     pub fn ask(&self, request: &[u8]) -> Answer {
-        let mut stream = TcpStream::connect(self.api).expect("it listens");
+        let mut stream = self.connect().expect("it listens");
         stream.write_all(request).expect("it reads");
         let (mut answer, mut part) = (Vec::new(), [0; 16 << 10]);
         // A stream has no end.

@@ -20,6 +20,7 @@
 pub mod api {
     pub mod client;
     pub(crate) mod connections;
+    pub mod socket;
     pub mod types;
 }
 

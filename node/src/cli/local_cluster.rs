@@ -26,6 +26,7 @@ use lockstep_base::clock::Clock;
 use lockstep_base::exit::Exit;
 use lockstep_base::lock::{self, FolderLock};
 use lockstep_daemon::api::client::Client;
+use lockstep_daemon::api::socket;
 use lockstep_daemon::host::agent::power::POWERED_OFF;
 use lockstep_daemon::host::config::ControllerAddress;
 pub use process::Ending;
@@ -63,6 +64,15 @@ pub struct Controller {
     /// The address of its API.
     pub api: SocketAddr,
     process: Process,
+}
+
+impl Drop for Controller {
+    /// The socket is outside of the cluster's folder, and its name is not used again.
+    fn drop(&mut self) {
+        for path in socket::paths(self.api) {
+            let _ = std::fs::remove_file(path);
+        }
+    }
 }
 
 /// A whole cluster on this machine.

@@ -171,11 +171,9 @@ fn a_machine_without_a_certificate_is_told_how_to_get_one() {
 
 #[test]
 fn a_port_in_use_is_named_with_its_purpose() {
-    for (at, purpose) in [(0, "address"), (1, "api")] {
-        let node = Node::new();
-        let _taken = TcpListener::bind(("127.0.0.1", node.ports[at])).unwrap();
-        expect(&node.run(), 71, &[purpose, &node.ports[at].to_string(), "in use"]);
-    }
+    let node = Node::new();
+    let _taken = TcpListener::bind(("127.0.0.1", node.ports[0])).unwrap();
+    expect(&node.run(), 71, &["address", &node.ports[0].to_string(), "in use"]);
 }
 
 #[test]
@@ -342,6 +340,6 @@ fn a_damaged_key_of_the_authority_without_a_spare_is_named_at_the_start() {
     std::fs::remove_file(node.data().join("tls/spare")).unwrap();
     std::fs::write(node.data().join("tls/authority.key"), "").unwrap();
     // A port in use ends the start after the keys were read.
-    let _taken = TcpListener::bind(node.api()).unwrap();
+    let _taken = TcpListener::bind(("127.0.0.1", node.ports[0])).unwrap();
     expect(&node.run(), 71, &["can neither admit machines", "authority.key"]);
 }

@@ -1,14 +1,14 @@
 //! Requests and values that are misspelt, too many, or meant to mislead.
 
 use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixStream;
 
 use crate::harness::{SHOP, TestCluster};
 
 /// Sends a request, and returns the connection on which the answer comes.
-fn send(cluster: &TestCluster, method: &str, path: &str, body: &str) -> TcpStream {
-    let mut stream = TcpStream::connect(cluster.local.controllers[0].api).unwrap();
+fn send(cluster: &TestCluster, method: &str, path: &str, body: &str) -> UnixStream {
+    let mut stream = cluster.connect();
     let length = body.len();
     write!(
         stream,
@@ -53,11 +53,11 @@ fn a_misspelt_field_does_not_widen_a_request() {
 fn long_polls_leave_room_for_other_requests() {
     let cluster = TestCluster::shop();
     let poll = || send(&cluster, "GET", "/v1/events?after=999999&wait_ms=25000", "");
-    let first = poll();
+    let mut first = poll();
     let _others: Vec<_> = (0..200).map(|_| poll()).collect();
     cluster.ok("lockstep status");
     first.set_nonblocking(true).unwrap();
-    assert!(first.peek(&mut [0]).is_err(), "the status had to wait until the first poll ended");
+    assert!(first.read(&mut [0]).is_err(), "the status had to wait until the first poll ended");
 }
 
 #[test]

@@ -34,6 +34,7 @@ mod resources;
 mod rights;
 mod simulate;
 mod slow_actions;
+mod sockets;
 mod timers;
 mod users;
 mod verify;

@@ -1,7 +1,6 @@
 //! An operation is the same for each client, has one entry in the history, and leaves nothing behind.
 
 use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::process::{Child, Command, Output};
 
 use lockstep_base::clock::Clock;
@@ -55,7 +54,7 @@ fn ask<T: serde::de::DeserializeOwned>(
     body: &str,
 ) -> T {
     let (api, length) = (cluster.local.controllers[0].api, body.len());
-    let mut stream = TcpStream::connect(api).unwrap();
+    let mut stream = cluster.connect();
     let head = format!("{method} {path} HTTP/1.0\r\nHost: {api}\r\nContent-Length: {length}");
     write!(stream, "{head}\r\n\r\n{body}").unwrap();
     let mut answer = String::new();

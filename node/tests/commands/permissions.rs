@@ -1,25 +1,35 @@
-//! The table of who may do what: an ordinary user, and the agents on a remote node, a worker and a controller.
+//! The table of who may do what: an ordinary user, a confined root, and the agents on a remote node, a worker and a
+//! controller.
 
 use std::os::unix::process::CommandExt;
+use std::process::Command;
 
 use crate::harness::machines::pair;
-use crate::harness::{TestCluster, dummy, power, text};
+use crate::harness::{TestCluster, dummy, power, skip, text};
 use crate::users::program_for_other_users;
 
 /// An ordinary user of the controller's machine.
 const USER: &str = "nobody";
+/// A process of root or `hacluster` that shares the network of the controller's machine, but not its `/run`.
+const CONFINED: &str = "confined root";
 const REMOTE: &str = "far";
 const WORKER: &str = "w1";
 const CONTROLLER: &str = "n1";
 
-const ALL: &[&str] = &[USER, REMOTE, WORKER, CONTROLLER];
+const ALL: &[&str] = &[CONFINED, USER, REMOTE, WORKER, CONTROLLER];
+/// For a confined process, these lines are not tried. Its tools only turn to the port if they have another uid than root.
+const UNCONFINED: &[&str] = &[USER, REMOTE, WORKER, CONTROLLER];
 const MACHINES: &[&str] = &[REMOTE, WORKER, CONTROLLER];
 const TRUSTED: &[&str] = &[CONTROLLER];
 
 /// Each line, with those for whom it succeeds. `$ME` is the caller's node, `$OWN` runs there, and `db` runs on n2.
 const TABLE: &[(&[&str], &str)] = &[
-    (ALL, "crm_mon -1 --output-as=xml | grep 'resource id=\"db\"'"),
-    (ALL, "crm_resource --locate -r db | grep n2"),
+    (ALL, "port 'GET /v1/status' | grep '\"id\":\"db\"'"),
+    (&[], "port 'GET /v1/cib' | grep Sesame"),
+    (&[], "port 'POST /v1/cleanup' {} | grep '200 OK'"),
+    (&[], "port 'POST /v1/login' | grep '200 OK'"),
+    (UNCONFINED, "crm_mon -1 --output-as=xml | grep 'resource id=\"db\"'"),
+    (UNCONFINED, "crm_resource --locate -r db | grep n2"),
     // What Debian's agents read.
     (MACHINES, "crm_node -l | grep n2 && crm_node -p | grep n2 && crm_node -q | grep 1"),
     (MACHINES, "cibadmin -Q --xpath \"//node_state[@uname='n2']\""),
@@ -80,6 +90,29 @@ const TABLE: &[(&[&str], &str)] = &[
     (TRUSTED, "crm_resource -U -r $OWN -N $ME"),
 ];
 
+/// Defines `port REQUEST [BODY]`, which prints the answer of the controller's port.
+const PORT: &str = r#"port() { bash -c 'exec 3<>"/dev/tcp/${LOCKSTEP_API/://}"
+    printf "%s HTTP/1.0\r\nContent-Length: %s\r\n\r\n%s" "$0" "${#1}" "$1" >&3; cat <&3' "$@"; }"#;
+
+/// Runs a program as a container with the host's network does: with another `/run`, and without capabilities.
+pub(crate) const CONFINE: &[&str] = &[
+    "unshare",
+    "--mount",
+    "sh",
+    "-c",
+    r#"mount -t tmpfs run /run && exec setpriv --bounding-set=-all --reuid="${AS:-0}" "$@""#,
+    "sh",
+];
+
+pub(crate) fn can_confine() -> bool {
+    let trial = Command::new(CONFINE[0]).args(&CONFINE[1..]).arg("true").output();
+    let works = trial.is_ok_and(|trial| trial.status.success());
+    if !works {
+        skip("cannot confine a process");
+    }
+    works
+}
+
 fn cluster(options: &str, acls: &str) -> TestCluster {
     let set = |kind: &str, id: &str, name: &str, value: &str| {
         format!(r#"<{kind} id="{id}">{}</{kind}>"#, pair(id, name, value))
@@ -129,18 +162,35 @@ fn each_caller_may_do_what_the_table_says() {
     cluster.ok("attrd_updater -N n2 -n lsn_location-db --private -U 4711");
     // The services stay on their nodes in spite of the bans.
     cluster.ok("lockstep option set maintenance-mode=true --wait");
-    let run = |caller: &str, line: &str| {
-        if caller != USER {
-            return cluster.run(&from(&cluster, caller, line));
-        }
-        let line = format!("PATH=$PWD/public:$PATH ME=n1 OWN=of_n1; {line}");
-        cluster.command(&line).uid(65534).output().unwrap()
+    let mut callers = Vec::new();
+    if has_user && can_confine() {
+        callers.push((CONFINED, 0));
+        callers.extend(
+            cluster.ok("id -u hacluster 2>&1 || true").trim().parse().map(|uid| (CONFINED, uid)),
+        );
+    }
+    callers.extend(has_user.then_some((USER, 65534)));
+    // The controller comes last: a line that it can run is not mistyped, and has changed nothing for the others.
+    callers.extend(MACHINES.iter().map(|node| (*node, 0)));
+    let run = |caller: &str, uid: u32, line: &str| {
+        let line = format!("{PORT}; {line}");
+        let local = format!("PATH=$PWD/public:$PATH ME=n1 OWN=of_n1; {line}");
+        let output = match caller {
+            USER => cluster.command(&local).uid(uid).output(),
+            CONFINED => {
+                let mut confined = cluster.command(r#"exec "$@""#);
+                confined.arg("sh").args(CONFINE).args(["sh", "-c", &local]);
+                confined.env("AS", uid.to_string()).output()
+            }
+            node => cluster.command(&from(&cluster, node, &line)).output(),
+        };
+        output.unwrap()
     };
     let mut wrong = Vec::new();
     for (permitted, line) in TABLE {
-        // The controller comes last: a line that it can run is not mistyped, and has changed nothing for the others.
-        for caller in ALL.iter().filter(|caller| has_user || **caller != USER) {
-            let output = run(caller, line);
+        let is_tried = |(caller, _): &&(&str, u32)| *caller != CONFINED || *permitted != UNCONFINED;
+        for (caller, uid) in callers.iter().filter(is_tried) {
+            let output = run(caller, *uid, line);
             if output.status.success() != permitted.contains(caller) {
                 wrong.push(format!("{caller}: {line}: {}: {}", output.status, text(&output)));
             }

@@ -24,7 +24,8 @@ use crate::harness::{agents_with, program_path, skip, wait_for};
 /// own where agents leave their traces.
 const PREPARE: &str = "mount --make-rprivate / && ip link set lo up && ip link add d0 type veth peer name d1 \
      && ip address add 10.9.0.1/24 dev d0 && ip link set d0 up && ip link set d1 up \
-     && mount -t sysfs sysfs /sys && mkdir -p /run/postgresql /run/resource-agents \
+     && mount -t sysfs sysfs /sys && mkdir -p /run/lockstep /run/postgresql /run/resource-agents \
+     && mount -t tmpfs -o mode=755 tmpfs /run/lockstep \
      && mount -t tmpfs -o mode=1777 tmpfs /run/postgresql \
      && mount -t tmpfs -o mode=1755 tmpfs /run/resource-agents && exec \"$@\"";
 

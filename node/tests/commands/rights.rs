@@ -1,7 +1,7 @@
 //! Secrets in the output of agents, and answers to users whom ACLs restrict. Root asks on their behalf.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 
 use crate::harness::machines::{pair, read};
@@ -48,8 +48,8 @@ fn cluster_with(permissions: &[(&str, &str)]) -> (TestCluster, tempfile::TempDir
 }
 
 /// Sends a request of `daemon`, and returns the connection.
-fn request(cluster: &TestCluster, path: &str) -> BufReader<TcpStream> {
-    let mut connection = TcpStream::connect(cluster.local.controllers[0].api).unwrap();
+fn request(cluster: &TestCluster, path: &str) -> BufReader<UnixStream> {
+    let mut connection = cluster.connect();
     write!(connection, "GET {path}as=daemon HTTP/1.1\r\nConnection: close\r\n\r\n").unwrap();
     BufReader::new(connection)
 }
@@ -99,7 +99,7 @@ fn no_open_answer_has_an_exit_reason_or_the_address_of_a_health_check() {
     let description: serde_json::Value = serde_json::from_str(description).unwrap();
     let paths = description["paths"].as_object().unwrap().iter();
     let open = paths.filter(|(_, item)| item["get"]["x-open"] == true).map(|(path, _)| path);
-    // Bash has the connection, so that it belongs to the other user. The stream is read up to this attribute.
+    // The port tells every user the same. The stream is read up to this attribute.
     cluster.ok("attrd_updater -N n1 -n last -U 1");
     let port = cluster.local.controllers[0].api.port();
     let mut answers = String::new();

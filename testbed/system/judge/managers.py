@@ -87,7 +87,8 @@ class Lockstep(Manager):
 
     def remedies(self, machine: Machine) -> list[str]:
         try:
-            status = json.loads(machine.run("curl --silent 'http://127.0.0.1:4747/v1/status?amiss=true'").output)
+            curl = "curl --silent --unix-socket /run/lockstep/api.sock"
+            status = json.loads(machine.run(f"{curl} 'http://localhost/v1/status?amiss=true'").output)
         except ValueError:
             return []
         commands = [problem.get("command") for problem in status.get("amiss", []) if problem["severity"] == "error"]

@@ -10,7 +10,7 @@ add_database
 await has_two_replicas
 hook=/usr/local/sbin/patch
 write_hook() { for machine in "${machines[@]}"; do printf '#!/bin/sh\n%s\n' "$1" | install /dev/stdin "$work/$machine/root$hook"; done; }
-progress() { on "$1" curl --silent --fail http://127.0.0.1:4747/v1/restart; }
+progress() { on "$1" curl --silent --fail --unix-socket /run/lockstep/api.sock http://localhost/v1/restart; }
 promotions() { cat "$work"/n?/root/var/lib/lockstep/executor.log | grep -c 'ended.*db_promote_0'; }
 before=$(promotions)
 start_client http 10.77.0.100

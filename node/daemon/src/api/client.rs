@@ -1,5 +1,7 @@
 //! The HTTP client of the command line.
 
+mod old_port;
+mod owner;
 mod requests;
 
 use std::fmt;
@@ -14,20 +16,20 @@ use hyper::body::Bytes;
 use hyper_util::rt::TokioIo;
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
-use lockstep_consensus::names;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::UnixStream;
 use tokio::time::Instant;
 
+use super::socket;
 use super::types::{BEHIND, BEHIND_SINCE, Problem, behalf};
 
 /// Maximum length of an answer, in bytes.
 const MAX_ANSWER: usize = 256 << 20;
 /// Time limit for an answer, unless a request needs more.
 const ANSWER_TIME: Duration = Duration::from_secs(30);
-/// Time for a controller that is starting to open its port.
+/// Time for a controller that is starting to open its socket.
 const START_TIME: Duration = Duration::from_secs(10);
 /// Pause between two attempts to connect to such a controller.
 const CONNECT_AGAIN: Duration = Duration::from_millis(200);
@@ -35,16 +37,16 @@ const CONNECT_AGAIN: Duration = Duration::from_millis(200);
 /// The address of an API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Address {
-    /// A controller on this machine.
-    Tcp(SocketAddr),
-    /// The socket of this node's executor, which forwards agents' requests.
+    /// A controller on this machine, by the address that [names its socket](socket).
+    Controller(SocketAddr),
+    /// A socket at a given path, such as that of this node's executor, which forwards agents' requests.
     Unix(Arc<Path>),
 }
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Tcp(address) => address.fmt(f),
+            Self::Controller(address) => address.fmt(f),
             Self::Unix(path) => path.display().fmt(f),
         }
     }
@@ -52,7 +54,7 @@ impl fmt::Display for Address {
 
 impl From<SocketAddr> for Address {
     fn from(address: SocketAddr) -> Self {
-        Self::Tcp(address)
+        Self::Controller(address)
     }
 }
 
@@ -68,9 +70,18 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
 impl Address {
     async fn connect(&self) -> std::io::Result<Box<dyn Stream>> {
-        Ok(match self {
-            Self::Tcp(address) => Box::new(names::connect(*address).await?),
-            Self::Unix(path) => Box::new(UnixStream::connect(path).await?),
+        let address = match self {
+            Self::Controller(address) => *address,
+            Self::Unix(path) => return Ok(Box::new(UnixStream::connect(path).await?)),
+        };
+        if let Some(stream) = socket::connect(address).await? {
+            return Ok(Box::new(stream));
+        }
+        let port = old_port::connect(address).await;
+        // A controller that has started meanwhile opened its socket before its port.
+        Ok(match socket::connect(address).await? {
+            Some(stream) => Box::new(stream),
+            None => Box::new(port?),
         })
     }
 }
@@ -232,7 +243,7 @@ impl Client {
 
     fn host(&self) -> String {
         match &self.address {
-            Address::Tcp(address) => address.to_string(),
+            Address::Controller(address) => address.to_string(),
             Address::Unix(_) => "localhost".to_owned(),
         }
     }
@@ -260,7 +271,8 @@ impl Client {
     }
 
     fn is_starting(&self) -> bool {
-        let is_local = matches!(self.address, Address::Tcp(address) if address.ip().is_loopback());
+        let is_local =
+            matches!(self.address, Address::Controller(address) if address.ip().is_loopback());
         is_local && self.is_starting.is_some_and(|is_starting| is_starting())
     }
 

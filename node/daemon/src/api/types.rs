@@ -417,10 +417,10 @@ pub struct ConfigText {
     pub expected: String,
 }
 
-/// `POST /v1/login`: a login for another machine.
+/// `POST /v1/login`: a login for the web page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LoginAnswer {
-    /// The address of the page for other machines.
+    /// The address of the page: for other machines if that is turned on, and otherwise on loopback.
     pub address: String,
     /// Can be used once; the page also reads it from the fragment (`#…`) of its address.
     pub token: String,
@@ -433,13 +433,13 @@ pub struct LoginAnswer {
     pub fingerprint: Option<String>,
 }
 
-/// `POST /v1/session`, from another machine.
+/// `POST /v1/session`: begins a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LoginRequest {
     pub token: String,
 }
 
-/// `GET`, `POST` and `DELETE` of `/v1/session`, from another machine: the user of the session.
+/// `GET`, `POST` and `DELETE` of `/v1/session`: the user of the session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SessionText {
     /// A user of the controller's host.

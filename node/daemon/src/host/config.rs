@@ -127,7 +127,7 @@ fn yes() -> bool {
 }
 
 pub fn default_api() -> SocketAddr {
-    SocketAddr::from(([127, 0, 0, 1], 4747))
+    crate::api::socket::DEFAULT_ADDRESS
 }
 
 /// Why a configuration file cannot be used.

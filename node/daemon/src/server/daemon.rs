@@ -12,6 +12,7 @@ mod lost_log;
 mod network;
 mod page;
 mod planning;
+mod ports;
 pub(crate) mod presets;
 mod refusals;
 mod renewals;
@@ -43,9 +44,11 @@ use tokio::task::JoinSet;
 use self::admissions::Admissions;
 use self::last_machine::LastMachine;
 use self::leave::{End, Why};
+use self::ports::WantedPort;
 use self::settings::Follower;
 use self::start_up::StartUp;
 use self::upgrade::Waited;
+use crate::api::socket::ApiSocket;
 use crate::host::config::{Config, ControllerAddress};
 use crate::host::executor::react;
 use crate::host::executor::shell::NAMESAKE;
@@ -339,13 +342,13 @@ async fn open_ports(
     } else {
         listen(purpose, address).await?
     };
-    let api = listen("the API (`api`)", config.api).await?;
+    let api = Api::open(config.api).await?;
     let metrics = match config.metrics {
-        Some(address) => Some(listen("monitoring (`metrics`)", address).await?),
+        Some(address) => Some(WantedPort::open("monitoring (`metrics`)", address).await?),
         None => None,
     };
     let page = match config.page {
-        Some(address) => Some(listen("browsers of other machines (`page`)", address).await?),
+        Some(address) => Some(WantedPort::open(page::PURPOSE, address).await?),
         None => None,
     };
     // TLS agrees on the first of these that the client offers.
@@ -380,6 +383,22 @@ async fn listen(purpose: &'static str, address: SocketAddr) -> Result<TcpListene
     bound.map_err(|error| DaemonError::Listen { purpose, address, error })
 }
 
+/// The two ways to the API.
+struct Api {
+    socket: ApiSocket,
+    port: WantedPort,
+}
+
+impl Api {
+    /// The socket comes first: commands take a port without a socket for a controller of 0.1.
+    async fn open(address: SocketAddr) -> Result<Self, DaemonError> {
+        let purpose = "the API (`api`)";
+        let socket = ApiSocket::open(address).await;
+        let socket = socket.map_err(|error| DaemonError::Listen { purpose, address, error })?;
+        Ok(Self { socket, port: WantedPort::open(purpose, address).await? })
+    }
+}
+
 /// The sockets for all clients except the peers of the group.
 struct Sockets {
     entrance: Entrance,
@@ -388,9 +407,9 @@ struct Sockets {
     reports: Connections,
     admissions: Connections,
     renewals: Connections,
-    api: TcpListener,
-    metrics: Option<TcpListener>,
-    page: Option<TcpListener>,
+    api: Api,
+    metrics: Option<WantedPort>,
+    page: Option<WantedPort>,
     rejected: Arc<RejectedConnections>,
 }
 
@@ -471,13 +490,14 @@ impl Running {
         let presets = presets::apply(config.data_dir.clone(), core.clone());
         let joined =
             has_imported.then(|| upgrade::let_node_join(config.node.clone(), core.clone()));
+        let Api { socket, port } = sockets.api;
         tasks.spawn(
             join(presets, OptionFuture::from(joined))
-                .then(|_| http::serve(sockets.api, page, asked, changed)),
+                .then(|_| http::serve(socket, port.opened(), page, asked, changed)),
         );
-        if let Some(listener) = sockets.metrics {
+        if let Some(port) = sockets.metrics {
             let (core, membership) = (core.clone(), membership.clone());
-            tasks.spawn(http::serve_metrics(listener, core, membership));
+            tasks.spawn(port.opened().then(|port| http::serve_metrics(port, core, membership)));
         }
         if config.executor {
             let supervise = supervisor::run(config.clone(), executor, stays, core.clone());

@@ -1,8 +1,9 @@
 //! The HTTP API of a controller, for people and programs on this machine.
 //!
-//! It is JSON over HTTP on loopback, the same on every controller. Every user may see the state of
-//! the cluster. Whatever shows the configuration or changes something is reserved for root, the
-//! controller's own user, and those to whom the configuration's ACLs permit it (`restricted.rs`).
+//! It is JSON over HTTP, the same on every controller. Every user may see the state of the cluster,
+//! also at a port on loopback. Whatever shows the configuration or changes something needs the Unix
+//! socket or a login. That is reserved for root, the controller's own user, and those to whom the
+//! configuration's ACLs permit it (`restricted.rs`).
 //! Changes are forwarded to the leader, and answered when this controller has applied them.
 //!
 //! Each handler describes its request in an attribute, from which both its route and the OpenAPI
@@ -10,7 +11,7 @@
 //!
 //! Requests have threads of their own ([`threads`]), and those of other users than root take [`turns`].
 //!
-//! Requests from other machines need a session ([`login`]).
+//! Browsers get the rights of a user through a session ([`login`]). Other machines always need one.
 //!
 //! An answer reflects everything that was committed when the request arrived. If a controller
 //! cannot guarantee that, because it has no contact with a leader or has not caught up, the header
@@ -37,7 +38,6 @@ mod links;
 mod login;
 mod members;
 mod metrics;
-mod owner;
 mod ownership;
 mod page;
 mod plan;

@@ -20,10 +20,10 @@ const OPENS_MS: u64 = 10_000;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
-    lockstep login             print a link that works on any machine\n  \
+    lockstep login             print a link that logs you in\n  \
     sudo lockstep login        the same as root, who may change everything")]
 pub(crate) struct Args {
-    /// First turn the page on, at port 4749 of this controller's address
+    /// First open the page to other machines, at port 4749 of this controller's address
     #[arg(long)]
     enable: bool,
     #[command(flatten)]
@@ -42,12 +42,15 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
     }
     let given: LoginAnswer = loop {
         match live.send(Client::login) {
-            Err(_) if arguments.enable && !clock.until_ms(OPENS_MS).is_zero() => live.pause(POLL),
-            Err(Failure { exit: Exit::NoSuch, .. }) if arguments.enable => {
-                return Err(Failure::new(
-                    Exit::Unavailable,
-                    "the controller has not opened the port: see `journalctl -u lockstep`",
-                ));
+            answer if arguments.enable && !answer.as_ref().is_ok_and(is_for_other_machines) => {
+                if clock.until_ms(OPENS_MS).is_zero() {
+                    answer?;
+                    return Err(Failure::new(
+                        Exit::Unavailable,
+                        "the controller has not opened the port: see `journalctl -u lockstep`",
+                    ));
+                }
+                live.pause(POLL);
             }
             answer => break answer?,
         }
@@ -56,6 +59,10 @@ pub(crate) fn run(arguments: &Args) -> Outcome {
         return output::json(&given);
     }
     output::print(&told(&given))
+}
+
+fn is_for_other_machines(given: &LoginAnswer) -> bool {
+    given.address.starts_with("https:")
 }
 
 fn enable(file: &ConfigFile) -> Outcome {
@@ -69,10 +76,14 @@ fn enable(file: &ConfigFile) -> Outcome {
 fn told(given: &LoginAnswer) -> String {
     let LoginAnswer { address, token, seconds, user, fingerprint } = given;
     let minutes = seconds / 60;
+    let place = if is_for_other_machines(given) { "any machine" } else { "this machine" };
     let mut text = format!(
         "{address}#{token}\n\n\
-         Open this link within {minutes} minutes, on any machine. It works once, and logs you in as {user}.\n"
+         Open this link within {minutes} minutes, on {place}. It works once, and logs you in as {user}.\n"
     );
+    if !is_for_other_machines(given) {
+        text += "For a link that works on other machines: lockstep login --enable\n";
+    }
     if let Some(fingerprint) = fingerprint {
         // In the form in which browsers show it.
         let digits: Vec<_> = fingerprint.to_uppercase().chars().collect();

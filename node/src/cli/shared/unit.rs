@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-/// Whether systemd has started the controller. `systemctl start` returns before the controller opens its port.
+/// Whether systemd has started the controller. `systemctl start` returns before the controller opens its socket.
 pub(crate) fn is_active() -> bool {
     let mut command = Command::new("systemctl");
     command.args(["is-active", "--quiet", "lockstep.service"]);

@@ -1,9 +1,11 @@
 //! A cluster of real processes on this machine, with bundled agents.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use lockstep_daemon::api::socket;
 use lockstep_daemon::host::config::Timers;
 use lockstep_node::cli::local_cluster::LocalCluster;
 use lockstep_node::cli::local_cluster::cluster::LocalClusterConfig;
@@ -134,6 +136,12 @@ impl TestCluster {
     /// The line, addressed to another controller.
     pub(crate) fn at(&self, controller: usize, line: &str) -> String {
         format!("export LOCKSTEP_API={}; {line}", self.local.controllers[controller].api)
+    }
+
+    /// A connection to the socket of the first controller.
+    pub(crate) fn connect(&self) -> UnixStream {
+        let paths = socket::paths(self.local.controllers[0].api);
+        paths.iter().find_map(|path| UnixStream::connect(path).ok()).expect("it listens")
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {

@@ -19,6 +19,10 @@ exec "$@""#;
 
 /// Prepares machines that see the folders `char` and `sbin` of the test. `None` if this system does not allow that.
 fn isolated(test: &str, setup: &Setup<'_>) -> Option<Machines> {
+    if !rustix::process::geteuid().is_root() {
+        skip(&format!("{test}: the root of a user namespace cannot make its socket in /run"));
+        return None;
+    }
     let mut machines = Machines::prepare(setup);
     machines.ok("mkdir char sbin; touch sysrq");
     let folder = machines.folder.path().to_str().unwrap();

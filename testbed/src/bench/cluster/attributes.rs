@@ -8,10 +8,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use lockstep_consensus::names;
+use lockstep_daemon::api::socket;
 use lockstep_node::cli::local_cluster::{LocalCluster, cluster};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufStream};
-use tokio::net::TcpStream;
+use tokio::net::UnixStream;
 use tokio::time::Instant;
 
 use super::{Figure, median};
@@ -86,9 +86,9 @@ async fn crowd(leader: SocketAddr) -> io::Result<f64> {
 
 /// Changes an attribute of its own, again and again; returns how often.
 async fn change(api: SocketAddr, client: usize, end: Instant) -> io::Result<u32> {
-    let stream = names::connect(api).await?;
-    stream.set_nodelay(true)?;
-    let mut stream = BufStream::new(stream);
+    let path = socket::paths(api).into_iter().find(|path| path.exists());
+    let path = path.ok_or(io::ErrorKind::NotFound)?;
+    let mut stream = BufStream::new(UnixStream::connect(path).await?);
     let mut count = 0;
     while Instant::now() < end {
         let body = format!(
@@ -107,7 +107,7 @@ async fn change(api: SocketAddr, client: usize, end: Instant) -> io::Result<u32>
 }
 
 /// Reads a whole answer, so that the next one begins behind it.
-async fn read_answer(stream: &mut BufStream<TcpStream>) -> io::Result<()> {
+async fn read_answer(stream: &mut BufStream<UnixStream>) -> io::Result<()> {
     let mut line = String::new();
     stream.read_line(&mut line).await?;
     if !line.starts_with("HTTP/1.1 200") {

@@ -13,6 +13,10 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "lib"))
+
+from harness.api import urlopen
+
 # The place of a fixture inside the namespaces. Configuration files and the fence device name it.
 ROOT = Path("/var/lib/fixture")
 SECRETS = Path("/var/lib/pacemaker/lrm/secrets")
@@ -108,7 +112,7 @@ def request(path: str, body: object = None, *, node: str = "n1", user: str = "")
     headers = {"lockstep-sudo-user": user} if user else {}
     message = urllib.request.Request(f"http://{settings(node)['api']}{path}", data, headers)
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(message, timeout=30) as answer:
+        with urlopen(message, timeout=30) as answer:
             return str(answer.read().decode())
     except urllib.error.HTTPError as error:
         raise Failure(f"{node} answers {path} with {error.code}: {error.read().decode()}") from None

@@ -132,6 +132,7 @@ const MODEL: Layers = &[
 const DAEMON: Layers = &[
     ("api/types", "what the API says"),
     ("api/connections", "serving HTTP within limits"),
+    ("api/socket", "the place of its Unix socket"),
     ("api/client", "asking it"),
     ("analysis/timers", "how soon failures are noticed"),
     ("analysis/problems", "problems of a cluster, and the command that helps with each"),

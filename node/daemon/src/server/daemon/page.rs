@@ -5,21 +5,25 @@ use std::time::Duration;
 
 use tokio::net::TcpListener;
 
+use super::ports::WantedPort;
 use crate::host::config::Config;
 use crate::server::http::Login;
 
+/// The purpose of the port, for people.
+pub(super) const PURPOSE: &str = "browsers of other machines (`page`)";
 /// Pause between two readings of the configuration file.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The port that was opened at the start, or the one that the file gets later.
+/// The port that was wanted at the start, or the one that the file gets later.
 pub(super) async fn opened(
-    mut listener: Option<TcpListener>,
+    mut port: Option<WantedPort>,
     mut config: Config,
     file: PathBuf,
 ) -> (TcpListener, Login) {
     loop {
-        if let Some((address, listener)) =
-            listener.take().and_then(|one| Some((one.local_addr().ok()?, one)))
+        if let Some(port) = port.take()
+            && let listener = port.opened().await
+            && let Ok(address) = listener.local_addr()
         {
             return (listener, Login::new(config, address));
         }
@@ -29,9 +33,9 @@ pub(super) async fn opened(
             && let Some(address) = read.page.filter(|_| read.page != config.page)
         {
             config = read;
-            listener = TcpListener::bind(address)
+            port = WantedPort::open(PURPOSE, address)
                 .await
-                .inspect_err(|error| tracing::error!(%address, %error, "cannot serve the page"))
+                .inspect_err(|error| tracing::error!(%error, "cannot serve the page"))
                 .ok();
         }
     }

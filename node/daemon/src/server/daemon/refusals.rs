@@ -1,13 +1,17 @@
 //! Tells clients and other controllers why this controller takes no part yet.
 
+use std::io;
+use std::os::fd::AsFd;
 use std::time::Duration;
 
+use futures_util::future::try_join;
 use lockstep_consensus::tls::port::{Accepted, Connections};
 use lockstep_consensus::tls::{is_called, member_name};
 use lockstep_consensus::types::NodeId;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
+use super::Api;
 use crate::host::fabric::{self, Greeter, Welcome};
 use crate::server::http;
 
@@ -16,11 +20,18 @@ const GREETING_TIME: Duration = Duration::from_secs(1);
 
 /// Answers each request with the present reason, and a hint. Clients wait until that `is_due`.
 pub(super) async fn to_clients(
-    api: &TcpListener,
-    is_due: impl Fn() -> bool + Send + 'static,
+    api: &Api,
+    is_due: impl Fn() -> bool + Clone + Send + Sync + 'static,
     reason: impl Fn() -> (String, Option<String>) + Clone + Send + Sync + 'static,
 ) {
-    if let Err(error) = http::refuse_all(api, is_due, reason).await {
+    let at_socket =
+        async { http::refuse_all(api.socket.duplicate()?, is_due.clone(), reason.clone()).await };
+    let at_port = async {
+        let Some(port) = &api.port.listener else { return io::Result::Ok(()) };
+        let port = TcpListener::from_std(port.as_fd().try_clone_to_owned()?.into())?;
+        http::refuse_all(port, is_due.clone(), reason.clone()).await
+    };
+    if let Err(error) = try_join(at_socket, at_port).await {
         tracing::warn!(%error, "cannot tell clients why this controller waits");
     }
 }

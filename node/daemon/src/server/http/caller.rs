@@ -1,88 +1,54 @@
 //! Identifies the user behind a connection, and decides what they may request.
 //!
+//! The kernel names the user at the Unix socket, and a session does in a browser. Other clients of the port are anonymous.
+//!
 //! Every user of the host can connect to the API. A user who can change the configuration can run programs as the
 //! executor's user, and one who can read it knows the passwords of fence devices. So every user may see the state of
 //! the cluster, and everything else is for root, `hacluster` and the user that runs this controller.
 
-use std::net::{IpAddr, TcpStream};
-use std::os::fd::{AsFd, OwnedFd};
-use std::sync::{Arc, OnceLock};
+use std::net::IpAddr;
 
-use axum::extract::connect_info::{ConnectInfo, Connected};
 use axum::extract::{Extension, Request, State};
 use axum::http::header::{HOST, ORIGIN};
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
-use axum::serve::IncomingStream;
 use http_body_util::{BodyExt, Limited};
 use lockstep_base::process::is_trusted;
 use lockstep_engine::parse::Document;
 use lockstep_model::acl::{self, Person};
-use tokio::net::TcpListener;
+use tokio::net::UnixStream;
 
 use super::author::{Author, behind_sudo};
-use super::owner::owner;
 use super::reader::{Public, Reader};
 use super::server::{MAX_CIB, problem, stopping};
 use super::turns::{self, Sender};
 use super::{behalf, description, login, page, refusals, restricted};
 use crate::server::driver::CoreHandle;
 
-/// The client of a connection.
-#[derive(Clone, Debug)]
-pub(super) struct Caller {
-    /// This end, to check whether it is still connected; `None` if the system did not provide it.
-    socket: Option<Arc<TcpStream>>,
-    /// The user that owns the client's socket, once known. It cannot change during a connection.
-    uid: Arc<OnceLock<u32>>,
-}
-
-impl Connected<IncomingStream<'_, TcpListener>> for Caller {
-    fn connect_info(stream: IncomingStream<'_, TcpListener>) -> Self {
-        Self::of(stream.io())
-    }
+/// The sender of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Caller {
+    /// A client of the port. Its uid would prove nothing: a container with the host's network can have any uid.
+    Anonymous,
+    /// The user at the other end of the Unix socket.
+    Local(u32),
+    /// A user with a session, which no page of another site can use.
+    LoggedIn(u32),
 }
 
 impl Caller {
-    /// The client at the other end of a connection.
-    pub(super) fn of(stream: &tokio::net::TcpStream) -> Self {
-        let socket: std::io::Result<OwnedFd> = stream.as_fd().try_clone_to_owned();
-        Self { socket: socket.ok().map(|socket| Arc::new(socket.into())), uid: Arc::default() }
+    /// The client at the other end of the Unix socket.
+    pub(super) fn of(stream: &UnixStream) -> Self {
+        stream.peer_cred().map_or(Self::Anonymous, |peer| Self::Local(peer.uid()))
     }
 
-    /// A user who has logged in from another machine. The origin of the request was checked there.
-    pub(super) fn logged_in(uid: u32) -> Self {
-        Self { socket: None, uid: Arc::new(uid.into()) }
-    }
-
-    fn is_logged_in(&self) -> bool {
-        // Without a socket, the user can never be determined.
-        self.socket.is_none() && self.uid.get().is_some()
-    }
-
-    /// The owner of the socket at the other end, if that is certain.
-    fn uid(&self) -> Option<u32> {
-        let socket = self.socket.as_deref()?;
-        let ends = (socket.peer_addr().ok()?, socket.local_addr().ok()?);
-        // A socket that is being closed briefly appears as root's. The second query then finds no
-        // owner.
-        let uid = owner(ends)?;
-        let same = owner(ends) == Some(uid);
-        // If this connection still exists, no other client can have used its address.
-        (same && socket.peer_addr().is_ok()).then_some(uid)
-    }
-
-    /// The same, determined with the first request of the connection.
-    pub(super) async fn known_uid(self) -> Option<u32> {
-        if let Some(uid) = self.uid.get() {
-            return Some(*uid);
+    pub(super) fn uid(self) -> Option<u32> {
+        match self {
+            Self::Anonymous => None,
+            Self::Local(uid) | Self::LoggedIn(uid) => Some(uid),
         }
-        let known = Arc::clone(&self.uid);
-        // The kernel's tables are long if there are many connections.
-        let uid = tokio::task::spawn_blocking(move || self.uid()).await.ok()??;
-        Some(*known.get_or_init(|| uid))
     }
 }
 
@@ -90,13 +56,12 @@ impl Caller {
 /// they decide instead.
 pub(super) async fn admit(
     State(core): State<Option<CoreHandle>>,
-    caller: Option<Extension<ConnectInfo<Caller>>>,
+    Extension(caller): Extension<Caller>,
     mut request: Request,
     next: Next,
 ) -> Response {
     let user = behalf::take(&mut request);
-    let caller = caller.map(|Extension(ConnectInfo(caller))| caller);
-    let is_near = !caller.as_ref().is_some_and(Caller::is_logged_in);
+    let is_near = !matches!(caller, Caller::LoggedIn(_));
     if is_near && !is_addressed_here(request.headers()) {
         let text = "the request names another host than this machine";
         return problem(StatusCode::FORBIDDEN, text, Some("use 127.0.0.1 or localhost"));
@@ -105,10 +70,7 @@ pub(super) async fn admit(
     if reads(&request) && (page::has(path) || path == description::PATH) {
         return next.run(request).await;
     }
-    let uid = match caller {
-        Some(caller) => caller.known_uid().await,
-        None => None,
-    };
+    let uid = caller.uid();
     let requester = Requester { uid, user, is_near };
     if uid.is_some_and(is_trusted) {
         return answer(core, requester, request, next).await;
@@ -117,12 +79,12 @@ pub(super) async fn admit(
     turns::take(sender, request, |request| answer(core, requester, request, next)).await
 }
 
-/// The sender of a request.
+/// What decides about the rights of a request.
 struct Requester {
     uid: Option<u32>,
     /// The user on whose behalf it is made.
     user: Option<String>,
-    /// Whether it comes from this machine.
+    /// Whether it has no session.
     is_near: bool,
 }
 
@@ -172,7 +134,7 @@ async fn answer(
     }
     match core {
         Some(core) if may_do_all => return behalf::answer(&core, user, request, next).await,
-        Some(core) if is_restricting => {
+        Some(core) if is_restricting && uid.is_some() => {
             return restricted::answer(&core, &person, request, next).await;
         }
         None if may_do_all => return next.run(request).await,
@@ -187,22 +149,30 @@ fn reads(request: &Request) -> bool {
 
 /// Refuses a caller without permission, and says who has it.
 async fn refuse(request: Request, uid: Option<u32>, is_near: bool) -> Response {
-    let reads = reads(&request);
+    let (reads, is_open) = (reads(&request), description::is_open(request.uri().path()));
     let who = match uid {
         Some(uid) => format!("user {uid}"),
-        None => "an unidentified user".to_owned(),
+        None => "a client without a login".to_owned(),
     };
     refusals::log(&format!("{who} may not request {} {}", request.method(), request.uri().path()));
     // A client that is still sending would not read the answer.
     let mut rest = Limited::new(request.into_body(), MAX_CIB);
     while let Some(Ok(_)) = rest.frame().await {}
-    let what = if reads {
+    let what = if reads && is_open {
+        "see the cluster while ACLs are in force"
+    } else if reads {
         "read the configuration, which may contain passwords"
     } else {
         "change the cluster"
     };
-    let how = if is_near { "use sudo" } else { "`sudo lockstep login` creates a link for root" };
-    let hint = format!("that is for root, hacluster and the user that runs the controller: {how}");
+    let trusted = "that is for root, hacluster and the user that runs the controller";
+    let hint = match uid {
+        None => "in a browser, open the link that `sudo lockstep login` prints. Programs use the Unix socket: \
+                 `curl --unix-socket /run/lockstep/api.sock`"
+            .to_owned(),
+        Some(_) if is_near => format!("{trusted}: use sudo"),
+        Some(_) => format!("{trusted}: `sudo lockstep login` creates a link for root"),
+    };
     problem(StatusCode::FORBIDDEN, format!("{who} may not {what}"), Some(&hint))
 }
 
@@ -233,30 +203,10 @@ fn is_for_another_page(headers: &HeaderMap) -> bool {
 mod tests {
     use axum::Router;
     use axum::routing::get;
+    use tokio::net::TcpListener;
 
     use super::*;
     use crate::api::client::{Client, ClientError};
-
-    #[tokio::test]
-    async fn the_owner_of_a_connection_is_known_until_it_is_closed() {
-        for ip in ["127.0.0.1:0", "[::1]:0"] {
-            // There may be no IPv6 here.
-            let Ok(listener) = std::net::TcpListener::bind(ip) else {
-                continue;
-            };
-            let address = listener.local_addr().expect("it is bound");
-            let near = TcpStream::connect(address).expect("it listens");
-            let (far, _) = listener.accept().expect("it is connected");
-            let caller = Caller { socket: Some(Arc::new(far)), uid: Arc::default() };
-            let own = rustix::process::geteuid().as_raw();
-            assert_eq!(caller.uid(), Some(own));
-            drop(near);
-            // A process that another test starts has a copy until it runs its program.
-            while caller.uid().is_some() {
-                std::thread::yield_now();
-            }
-        }
-    }
 
     #[tokio::test]
     async fn a_page_from_elsewhere_changes_nothing() {
@@ -267,7 +217,7 @@ mod tests {
         let routes = Router::new()
             .route("/", axum::routing::post(async || "done"))
             .layer(axum::middleware::from_fn_with_state(None, admit))
-            .into_make_service_with_connect_info::<Caller>();
+            .layer(Extension(Caller::Local(0)));
         let serving = tokio::spawn(async { axum::serve(listener, routes).await });
         for (header, status) in [
             ("Host: 127.0.0.1:4747\r\n", "200"),
@@ -304,8 +254,8 @@ mod tests {
         let routes = Router::new()
             .route("/v1/status", get(async || "1").post(async || "2"))
             .route("/v1/cib", get(async || "3"))
-            .layer(axum::middleware::from_fn_with_state(None, admit));
-        // Without what tells who asks.
+            .layer(axum::middleware::from_fn_with_state(None, admit))
+            .layer(Extension(Caller::Anonymous));
         let serving = tokio::spawn(async { axum::serve(listener, routes).await });
         assert_eq!(client.get::<u8>("/v1/status?x=1").await.ok(), Some(1));
         let change = client.post::<u8>("/v1/status", vec![0; 1 << 20]).await;

@@ -30,7 +30,7 @@ const MARK: &str = "x-open";
         description = "State, history and changes of a cluster. Any of its controllers can answer.",
         license(name = "GPL-2.0-or-later", identifier = "GPL-2.0-or-later")
     ),
-    servers((url = "http://127.0.0.1:4747", description = "the controller on this machine")),
+    servers((url = "http://127.0.0.1:4747", description = "the controller on this machine. Requests without `x-open` need its Unix socket /run/lockstep/api.sock, or a login")),
     components(schemas(Problem))
 )]
 struct Head;
@@ -70,7 +70,7 @@ pub(super) fn described() -> OpenApi {
     all.merge(members::routes().into_openapi());
     all.merge(metrics::routes().into_openapi());
     all.merge(login::giving().into_openapi());
-    all.merge(login::sessions().into_openapi());
+    all.merge(login::sessions::routes().into_openapi());
     for (path, item) in &mut all.paths.paths {
         let methods =
             [("get", &mut item.get), ("post", &mut item.post), ("delete", &mut item.delete)];

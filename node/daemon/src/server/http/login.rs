@@ -1,51 +1,38 @@
-//! The web page for browsers on other machines, over HTTPS, if the operator enabled it.
+//! Logins for the web page: at the port on loopback, and over HTTPS for other machines if the operator enabled that.
 //!
-//! `lockstep login` determines the local user through the kernel, and creates a token for that
-//! user. A browser exchanges the token for a session, which has the same permissions as the user on
-//! this machine.
+//! `lockstep login` asks at the Unix socket, where the kernel names the user, and gets a token for
+//! that user. A browser exchanges the token for a session, which has the same permissions as the
+//! user on this machine.
 
 mod book;
 mod certificate;
 mod door;
+pub(super) mod sessions;
 
-use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
-use std::time::Duration;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use axum::body::Body;
-use axum::extract::{ConnectInfo, Extension, Request, State};
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, COOKIE, HOST, ORIGIN, SET_COOKIE};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::extract::{Extension, Request, State};
+use axum::http::header::{CACHE_CONTROL, HOST, ORIGIN};
+use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
-use futures_util::StreamExt;
 use lockstep_consensus::tls::browsers::Shown;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
-use tokio::time::Instant;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use self::book::{Book, Refusal, SESSION_LIFE, TOKEN_LIFE, User};
+use self::book::{TOKEN_LIFE, User};
+use self::sessions::{Carrier, From, Sessions};
 use super::caller::Caller;
 use super::server::problem;
 use super::{page, restricted};
-use crate::api::types::{LoginAnswer, LoginRequest, SessionText};
+use crate::api::types::LoginAnswer;
 use crate::host::config::Config;
-use crate::host::security::random;
 
 /// Any user of this machine may request this.
 pub(super) const PATH: &str = "/v1/login";
-
-/// The cookie of a session. Browsers accept this name only over HTTPS, and only for this host.
-const SESSION: &str = "__Host-lockstep";
-/// Maximum length of a request without a session, in bytes.
-const MAX_REQUEST: usize = 1_000;
-/// Time limit for such a request.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// Interval at which long answers check whether their session has ended.
-const LOOK: Duration = Duration::from_secs(60);
 
 /// The entry point for browsers on other machines.
 #[derive(Clone, Debug)]
@@ -56,18 +43,26 @@ struct Inner {
     config: Config,
     /// The address on which it listens.
     address: SocketAddr,
-    book: Mutex<Book>,
+    sessions: Sessions,
     shown: RwLock<Result<Arc<Shown>, String>>,
-    /// Changes when a session may have ended early.
-    ends: watch::Sender<()>,
 }
 
-/// The entry point, once the page is turned on.
-pub(super) type Opened = Arc<std::sync::OnceLock<Login>>;
+/// The ports at which browsers can log in, once this controller has them.
+///
+/// No link ever names a port that another program has, because that program would get the token.
+#[derive(Clone, Default)]
+pub(super) struct Entrances {
+    near: Arc<OnceLock<(SocketAddr, Sessions)>>,
+    pub(super) far: Arc<OnceLock<Login>>,
+}
 
-/// The address of a browser.
-#[derive(Clone, Copy, Debug)]
-struct From(IpAddr);
+impl Entrances {
+    /// Adds sessions to the API at the port on loopback.
+    pub(super) fn open_near(&self, address: SocketAddr, api: Router) -> Router {
+        let (_, sessions) = self.near.get_or_init(|| (address, Sessions::new(Carrier::Header)));
+        with_sessions(sessions, api).layer(Extension(From(Ipv4Addr::LOCALHOST.into())))
+    }
+}
 
 impl Login {
     /// Lets browsers in that connect to this address.
@@ -75,26 +70,15 @@ impl Login {
         Self(Arc::new(Inner {
             config,
             address,
-            book: Mutex::default(),
+            sessions: Sessions::new(Carrier::Cookie),
             shown: RwLock::new(Err("the controller has just started".to_owned())),
-            ends: watch::Sender::new(()),
         }))
-    }
-
-    fn book(&self) -> MutexGuard<'_, Book> {
-        self.0.book.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The certificate for browsers, or the reason why there is none.
     fn shown(&self) -> Result<Arc<Shown>, String> {
         let shown = self.0.shown.read().unwrap_or_else(PoisonError::into_inner);
         shown.clone()
-    }
-
-    /// The user whose session a request belongs to.
-    fn user(&self, headers: &HeaderMap) -> Option<User> {
-        let book = self.book();
-        session(headers).and_then(|session| book.user(session, Instant::now()).cloned())
     }
 
     /// The host and port at which browsers reach this controller.
@@ -116,100 +100,58 @@ impl Login {
 
 /// Serves the API to browsers on other machines, without end.
 pub(super) async fn serve(listener: TcpListener, login: Login, api: Router) {
-    let routes = Router::from(sessions())
-        .with_state(login.clone())
-        .merge(page::routes())
-        .fallback_service(api.layer(from_fn_with_state(login.clone(), admit)))
-        .layer(from_fn(protect));
+    let routes =
+        with_sessions(&login.0.sessions, api).merge(page::routes()).layer(from_fn(protect));
     tokio::join!(certificate::keep(login.clone()), door::serve(listener, login, routes));
 }
 
-/// Requests that only browsers on other machines need.
-pub(super) fn sessions() -> OpenApiRouter<Login> {
-    OpenApiRouter::new().routes(routes!(who, begin, end))
+fn with_sessions(sessions: &Sessions, api: Router) -> Router {
+    Router::from(sessions::routes())
+        .with_state(sessions.clone())
+        .fallback_service(api.layer(from_fn_with_state(sessions.clone(), sessions::admit)))
 }
 
 /// The request by which a user of this machine creates a login.
-pub(super) fn giving() -> OpenApiRouter<Opened> {
+pub(super) fn giving() -> OpenApiRouter<Entrances> {
     OpenApiRouter::new().routes(routes!(give))
 }
 
-/// Create a login for another machine
+/// Create a login for the web page
 #[utoipa::path(post, path = "/v1/login", responses((status = 200, body = LoginAnswer)))]
 async fn give(
-    State(login): State<Opened>,
-    caller: Option<Extension<ConnectInfo<Caller>>>,
+    State(entrances): State<Entrances>,
+    Extension(caller): Extension<Caller>,
 ) -> Response {
-    let Some(login) = login.get() else {
-        let text = "this controller does not serve browsers on other machines";
-        let hint = "`lockstep login --enable` sets `page` in its configuration file";
-        return problem(StatusCode::NOT_FOUND, text, Some(hint));
+    let Caller::Local(uid) = caller else {
+        let text = "logins are only created at the Unix socket";
+        return problem(StatusCode::FORBIDDEN, text, Some("run `lockstep login`"));
     };
-    let shown = match login.shown() {
-        Ok(shown) => shown,
-        Err(why) => {
-            let text = format!("there is no certificate for browsers: {why}");
-            return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
+    let (sessions, address, fingerprint) = match (entrances.far.get(), entrances.near.get()) {
+        (Some(login), _) => match login.shown() {
+            Ok(shown) => {
+                let is_own = login.0.config.page_certificate.is_none();
+                let fingerprint = is_own.then(|| hex::encode(shown.fingerprint));
+                (&login.0.sessions, format!("https://{}/", login.host(&shown)), fingerprint)
+            }
+            Err(why) => {
+                let text = format!("there is no certificate for browsers: {why}");
+                return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
+            }
+        },
+        (None, Some((address, sessions))) => (sessions, format!("http://{address}/"), None),
+        (None, None) => {
+            let text = "another program has the port of the page";
+            return problem(StatusCode::SERVICE_UNAVAILABLE, text, Some("`ss -ltnp` shows it"));
         }
     };
-    let uid = match caller {
-        Some(Extension(ConnectInfo(caller))) => caller.known_uid().await,
-        None => None,
-    };
-    let Some(uid) = uid else {
-        let text = "cannot determine the user of this connection";
-        return problem(StatusCode::FORBIDDEN, text, None);
-    };
     let name = restricted::person(uid).await.map(|person| person.name);
-    let user = User { uid, name: name.unwrap_or_else(|| format!("user {uid}")) };
-    let name = user.name.clone();
-    let given = random().ok().and_then(|random| login.book().give(user, random, Instant::now()));
-    let Some(token) = given else {
+    let user = name.unwrap_or_else(|| format!("user {uid}"));
+    let Some(token) = sessions.give(User { uid, name: user.clone() }) else {
         let text = "too many users are logging in";
         return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
     };
-    let own = login.0.config.page_certificate.is_none();
-    Json(LoginAnswer {
-        address: format!("https://{}/", login.host(&shown)),
-        token: token.0,
-        seconds: TOKEN_LIFE.as_secs(),
-        user: name,
-        fingerprint: own.then(|| hex::encode(shown.fingerprint)),
-    })
-    .into_response()
-}
-
-/// Refuses requests without a session.
-async fn admit(State(login): State<Login>, mut request: Request, next: Next) -> Response {
-    let Some(user) = login.user(request.headers()) else {
-        return nobody();
-    };
-    let caller = ConnectInfo(Caller::logged_in(user.uid));
-    request.extensions_mut().insert(caller);
-    let headers = request.headers().clone();
-    let response = next.run(request).await;
-    let kind = response.headers().get(CONTENT_TYPE);
-    if !kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/event-stream")) {
-        return response;
-    }
-    // Event streams never end by themselves.
-    let over = Box::pin(over(login, headers));
-    response.map(|body| Body::from_stream(body.into_data_stream().take_until(over)))
-}
-
-/// Returns when the session of a request has ended.
-async fn over(login: Login, headers: HeaderMap) {
-    let mut ends = login.0.ends.subscribe();
-    while login.user(&headers).is_some() {
-        let _ = tokio::time::timeout(LOOK, ends.changed()).await;
-    }
-}
-
-fn nobody() -> Response {
-    let text = "not logged in";
-    let hint =
-        "run `lockstep login` on this controller's machine, and open the link that it prints";
-    problem(StatusCode::UNAUTHORIZED, text, Some(hint))
+    let seconds = TOKEN_LIFE.as_secs();
+    Json(LoginAnswer { address, token: token.0, seconds, user, fingerprint }).into_response()
 }
 
 /// Refuses requests for pages of other sites, hides answers from them, and forbids caching.
@@ -227,94 +169,6 @@ async fn protect(request: Request, next: Next) -> Response {
     let keep = headers.entry(CACHE_CONTROL);
     keep.or_insert(HeaderValue::from_static("no-store"));
     response
-}
-
-/// The session that a request names.
-fn session(headers: &HeaderMap) -> Option<&str> {
-    let cookies = headers.get_all(COOKIE).into_iter();
-    let mut pairs =
-        cookies.filter_map(|cookies| cookies.to_str().ok()).flat_map(|cookies| cookies.split(';'));
-    pairs.find_map(|pair| pair.trim().strip_prefix(SESSION)?.strip_prefix('='))
-}
-
-fn cookie(session: &str, life: Duration) -> [(HeaderName, String); 1] {
-    let life = life.as_secs();
-    let text =
-        format!("{SESSION}={session}; Path=/; Max-Age={life}; Secure; HttpOnly; SameSite=Strict");
-    [(SET_COOKIE, text)]
-}
-
-/// Get the logged-in user, from another machine
-#[utoipa::path(get, path = "/v1/session", responses((status = 200, body = SessionText)))]
-async fn who(State(login): State<Login>, headers: HeaderMap) -> Response {
-    match login.user(&headers) {
-        Some(User { name: user, .. }) => Json(SessionText { user }).into_response(),
-        None => nobody(),
-    }
-}
-
-/// Log in, from another machine
-#[utoipa::path(post, path = "/v1/session", request_body = LoginRequest,
-    responses((status = 200, body = SessionText)))]
-async fn begin(
-    State(login): State<Login>,
-    Extension(From(from)): Extension<From>,
-    headers: HeaderMap,
-    body: Body,
-) -> Response {
-    let body = tokio::time::timeout(PATIENCE, axum::body::to_bytes(body, MAX_REQUEST)).await;
-    let body = body.ok().and_then(Result::ok);
-    let wanted = body.and_then(|body| serde_json::from_slice::<LoginRequest>(&body).ok());
-    let Some(LoginRequest { token }) = wanted else {
-        let text = "the body must be `{\"token\": \"…\"}`";
-        return problem(StatusCode::BAD_REQUEST, text, None);
-    };
-    let Ok(random) = random() else {
-        let text = "the system provides no random numbers";
-        return problem(StatusCode::SERVICE_UNAVAILABLE, text, None);
-    };
-    let mut book = login.book();
-    match book.begin(token.trim(), from, random, Instant::now()) {
-        Ok((secret, User { name: user, .. })) => {
-            // The new cookie replaces the browser's old session.
-            if let Some(last) = session(&headers) {
-                book.end(last);
-            }
-            login.0.ends.send_replace(());
-            tracing::info!(user, %from, "logged in");
-            (cookie(&secret.0, SESSION_LIFE), Json(SessionText { user })).into_response()
-        }
-        Err(refusal) => {
-            super::refusals::log(&format!("a login from {from}: {refusal:?}"));
-            let (code, text) = match refusal {
-                Refusal::Unknown => (
-                    StatusCode::UNAUTHORIZED,
-                    "this token was already used, has expired, or belongs to another machine",
-                ),
-                Refusal::TooManyTries => (
-                    StatusCode::TOO_MANY_REQUESTS,
-                    "too many wrong tokens from this address: wait a minute",
-                ),
-                Refusal::TooManySessions => {
-                    (StatusCode::SERVICE_UNAVAILABLE, "too many people are logged in")
-                }
-            };
-            problem(code, text, Some("`lockstep login` creates a new link"))
-        }
-    }
-}
-
-/// Log out
-#[utoipa::path(delete, path = "/v1/session", responses((status = 200, body = SessionText)))]
-async fn end(State(login): State<Login>, headers: HeaderMap) -> Response {
-    let Some(User { name: user, .. }) = login.user(&headers) else {
-        return nobody();
-    };
-    if let Some(session) = session(&headers) {
-        login.book().end(session);
-        login.0.ends.send_replace(());
-    }
-    (cookie("", Duration::ZERO), Json(SessionText { user })).into_response()
 }
 
 #[cfg(test)]

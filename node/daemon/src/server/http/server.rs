@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{ConnectInfo, DefaultBodyLimit, Extension, Request, State};
+use axum::extract::{DefaultBodyLimit, Extension, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::middleware::{Next, from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
@@ -30,6 +30,7 @@ use super::{
     metrics, page, plan, stream, threads, trial, unknown,
 };
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
+use crate::api::socket::ApiSocket;
 use crate::api::types::{
     BEHIND, BEHIND_SINCE, EventText, Events, FailureText, Failures, Problem, StateDigest, Status,
     natural,
@@ -49,46 +50,53 @@ const CROWDED_WAIT: Duration = Duration::from_millis(100);
 /// Maximum number of events in an answer, unless a single index has more.
 const MAX_EVENTS: usize = 1000;
 
-/// Number of connections to the API. Each takes two file descriptors, and half of those stay free for the cluster.
+/// Number of connections to the API's socket, and to its port. Half of the file descriptors stay free for the cluster.
 pub(super) fn max_connections() -> usize {
     const MOST: u64 = 2048;
     let descriptors = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     usize::try_from((descriptors / 4).min(MOST)).unwrap_or(MAX_CONNECTIONS)
 }
 
-/// Serves requests without end. Browsers on other machines are served once their port is open.
+/// Serves requests without end. Each port is served once it is open.
 pub(crate) async fn serve(
-    listener: TcpListener,
+    socket: ApiSocket,
+    port: impl Future<Output = TcpListener>,
     page: impl Future<Output = (TcpListener, Login)>,
     core: CoreHandle,
     membership: Membership,
 ) {
-    let opened = login::Opened::default();
-    let near = routes(core.clone(), membership.clone(), giving(opened.clone()));
+    let entrances = login::Entrances::default();
+    let api = |more| routes(core.clone(), membership.clone(), more);
+    let giving = || Router::from(login::giving()).with_state(entrances.clone());
+    let near = async {
+        let port = port.await;
+        serve_port(port, api(giving()), &entrances).await;
+    };
     let far = async {
         let (page, login) = page.await;
-        opened.get_or_init(|| login.clone());
-        login::serve(page, login, routes(core, membership, Router::new())).await;
+        entrances.far.get_or_init(|| login.clone());
+        login::serve(page, login, api(Router::new())).await;
     };
-    tokio::join!(far, serve_near(listener, near));
+    tokio::join!(serve_socket(socket, api(giving())), near, far);
 }
 
-fn giving(login: login::Opened) -> Router {
-    Router::from(login::giving()).with_state(login)
+/// Answers the users of this host.
+async fn serve_socket(socket: ApiSocket, api: Router) {
+    connections::serve(socket, max_connections(), threads::of_clients(), api, |stream, _| async {
+        Some(Admitted { client: Caller::of(&stream), stream, kept: None })
+    })
+    .await;
 }
 
-/// Answers clients of this host forever.
-async fn serve_near(listener: TcpListener, routes: Router) {
-    connections::serve(
-        listener,
-        max_connections(),
-        threads::of_clients(),
-        routes,
-        |stream, _| async move {
-            let caller = ConnectInfo(Caller::of(&stream));
-            Some(Admitted::over_tcp(stream, caller))
-        },
-    )
+/// Answers browsers and anonymous clients on this host.
+async fn serve_port(port: TcpListener, api: Router, entrances: &login::Entrances) {
+    let routes = match port.local_addr() {
+        Ok(address) => entrances.open_near(address, api),
+        Err(_) => api,
+    };
+    connections::serve(port, max_connections(), threads::of_clients(), routes, |stream, _| async {
+        Some(Admitted::over_tcp(stream, Caller::Anonymous))
+    })
     .await;
 }
 

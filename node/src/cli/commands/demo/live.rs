@@ -208,6 +208,7 @@ fn explain(local: &LocalCluster, status: &Status) -> String {
     line("fence a machine", format!("lockstep node fence {node} --wait"));
     line("empty a machine", format!("lockstep node standby {node} --wait"));
     line("change the configuration", "lockstep config edit".to_owned());
+    line("use the page's buttons", "lockstep login".to_owned());
     line("stop everything", "Ctrl-C".to_owned());
     text + &format!("Logs and data are in {}\n", local.folder.display())
 }

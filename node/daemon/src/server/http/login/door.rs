@@ -5,7 +5,8 @@ use lockstep_consensus::tls::port::Callers;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 
-use super::{From, Login};
+use super::Login;
+use super::sessions::From;
 use crate::api::connections::{self, Admitted, MAX_SILENCE};
 use crate::server::http::threads;
 

@@ -1,6 +1,9 @@
 //! Tests logins from other machines, over real connections.
 
+use axum::body::Body;
+use axum::http::header::CONTENT_TYPE;
 use axum::routing::get;
+use futures_util::StreamExt;
 use lockstep_consensus::names;
 use lockstep_consensus::tls::browsers::Shown;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -12,6 +15,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
+use super::sessions::MAX_REQUEST;
 use super::*;
 use crate::api::client::Client;
 use crate::api::types::Problem;
@@ -26,8 +30,8 @@ struct Host {
     _folder: tempfile::TempDir,
 }
 
-async fn uid(ConnectInfo(caller): ConnectInfo<Caller>) -> String {
-    format!("{:?}", caller.known_uid().await)
+async fn uid(Extension(caller): Extension<Caller>) -> String {
+    format!("{:?}", caller.uid())
 }
 
 /// An answer that begins, and never ends by itself.
@@ -65,8 +69,9 @@ impl Host {
         let mut serving = JoinSet::new();
         let api = Router::new().route("/uid", get(uid).post(uid)).route("/endless", get(endless));
         serving.spawn(serve(far, login.clone(), api));
-        let routes = Router::from(giving()).with_state(Arc::new(login.into()));
-        let routes = routes.into_make_service_with_connect_info::<Caller>();
+        let entrances = Entrances { far: Arc::new(login.into()), ..Entrances::default() };
+        let caller = Caller::Local(rustix::process::geteuid().as_raw());
+        let routes = Router::from(giving()).with_state(entrances).layer(Extension(caller));
         serving.spawn(async move { axum::serve(near, routes).await.expect("it serves") });
         Self {
             near: near_at,

@@ -1,18 +1,27 @@
-// Logs users in who come from other machines. On the controller's own machine, the kernel knows the user.
+// Logs users in. On the controller's own machine, the page shows what is open to all without a login.
 
-import { ask } from "./api.js";
+import { ask, session } from "./api.js";
 import { at } from "./dom.js";
-
-let known = location.protocol !== "https:";
-
-/** Whether a request was refused because the user is not logged in, or no longer. */
-export function isOut({ code }) {
-  if (code === 401) known = false;
-  return code === 401;
-}
 
 /** The token in the page's address. Addresses of services and the like contain a `=`. */
 const tokenOf = (hash) => (hash.includes("=") ? "" : hash.slice(1));
+
+const isLocal = location.protocol !== "https:";
+let known = isLocal && !session.get() && !tokenOf(location.hash);
+
+/** Whether a request was refused because the user is not logged in, or no longer. */
+export function isOut({ code }) {
+  if (code === 401 && isLocal) {
+    // The session has ended. The page continues with what is open to all.
+    session.forget();
+    at("user").hidden = true;
+    return true;
+  }
+  // With ACLs, nothing is open to all.
+  const needsLogin = code === 401 || (code === 403 && isLocal && !session.get());
+  if (needsLogin) known = false;
+  return needsLogin;
+}
 
 /** Returns once a user is logged in. */
 export async function enter() {
@@ -22,6 +31,12 @@ export async function enter() {
     const user = await ask("/v1/session").catch((error) => {
       if (error.code !== 401) throw error;
     });
+    if (!user && session.get() && !refused) {
+      // The controller has restarted since this tab logged in.
+      session.forget();
+      known = true;
+      return;
+    }
     at("login").hidden = known = Boolean(user);
     at("user").hidden = at("cluster-view").hidden = !known;
     at("name").textContent = user?.user ?? "";

@@ -10,17 +10,24 @@ use lockstep_consensus::sockets::{self, Socket};
 /// of IP.
 const TABLES: [&str; 2] = ["/proc/net/tcp", "/proc/net/tcp6"];
 
-/// The user whose socket has the first address and is connected to the second.
-pub(super) fn owner(ends: (SocketAddr, SocketAddr)) -> Option<u32> {
+/// The user of a socket, and the number by which processes hold the socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Owner {
+    pub(super) uid: u32,
+    pub(super) inode: u32,
+}
+
+/// The owner of the socket that has the first address and is connected to the second.
+pub(super) fn owner(ends: (SocketAddr, SocketAddr)) -> Option<Owner> {
     // A kernel that cannot say this of any socket says the same of this one: there is none.
     match sockets::find(ends) {
-        Some(Socket { uid, inode, .. }) => (inode != 0).then_some(uid),
+        Some(Socket { uid, inode, .. }) => (inode != 0).then_some(Owner { uid, inode }),
         None => owner_in_tables(ends),
     }
 }
 
 /// The same, as the tables of all sockets have it.
-fn owner_in_tables(ends: (SocketAddr, SocketAddr)) -> Option<u32> {
+fn owner_in_tables(ends: (SocketAddr, SocketAddr)) -> Option<Owner> {
     TABLES.iter().find_map(|table| {
         let text = std::fs::read_to_string(table).ok()?;
         text.lines().skip(1).find_map(|row| owner_in(row, ends))
@@ -28,7 +35,7 @@ fn owner_in_tables(ends: (SocketAddr, SocketAddr)) -> Option<u32> {
 }
 
 /// The owner in a row of the table, if the row describes this socket and it has an owner.
-fn owner_in(row: &str, (near, far): (SocketAddr, SocketAddr)) -> Option<u32> {
+fn owner_in(row: &str, (near, far): (SocketAddr, SocketAddr)) -> Option<Owner> {
     // Number, both addresses, state, queues, timer, retransmissions, user, timeout, inode.
     let mut fields = row.split_ascii_whitespace().skip(1);
     let is =
@@ -38,7 +45,8 @@ fn owner_in(row: &str, (near, far): (SocketAddr, SocketAddr)) -> Option<u32> {
     }
     let uid = fields.nth(4)?.parse().ok()?;
     // Without an inode, the socket no longer belongs to a process, and the user means nothing.
-    (fields.nth(1)? != "0").then_some(uid)
+    let inode = fields.nth(1)?.parse().ok()?;
+    (inode != 0).then_some(Owner { uid, inode })
 }
 
 /// An address in the table's format: words of four bytes in this machine's byte order, and the
@@ -85,7 +93,7 @@ mod tests {
             let ends = (far.peer_addr(), far.local_addr());
             let ends = (ends.0.expect("it has one"), ends.1.expect("it has one"));
             let own = rustix::process::geteuid().as_raw();
-            assert_eq!(owner_in_tables(ends), Some(own), "{ip}");
+            assert_eq!(owner_in_tables(ends).map(|owner| owner.uid), Some(own), "{ip}");
             // A kernel may have no module for this.
             if let Some(asked) = sockets::find(ends) {
                 assert_eq!((asked.uid, asked.inode != 0), (own, true), "{ip}");
@@ -112,7 +120,8 @@ mod tests {
         let six = format!("{:08X}{:08X}{mapped:08X}{ip:08X}", 0, 0);
         let ends = (port(0xC350), port(0x128B));
         for ip in [four, six] {
-            assert_eq!(owner_in(&row(&ip, 1000, 4711), ends), Some(1000), "{ip}");
+            let owner = Owner { uid: 1000, inode: 4711 };
+            assert_eq!(owner_in(&row(&ip, 1000, 4711), ends), Some(owner), "{ip}");
             // Closed by its owner.
             assert_eq!(owner_in(&row(&ip, 0, 0), ends), None);
             // The other end's own row, and another connection.
