@@ -228,7 +228,7 @@ mod tests {
             Packaged(package) => vec![parameter(&package.parameter)],
             StateUnderName => vec!["OCF_RESOURCE_INSTANCE".to_owned()],
             When(name, _, fact) => [vec![parameter(name)], words(fact)].concat(),
-            ComesBackEmpty | Storage | Watched => Vec::new(),
+            AbandonsWorkers | ComesBackEmpty | NeedsNotifications | Storage | Watched => Vec::new(),
         }
     }
 
