@@ -46,7 +46,8 @@ pub const LITTLE_SPACE: u64 = 100 << 20;
 /// What makes a node's checks due.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Demand {
-    /// The version of the configuration.
+    /// The version of the configuration. Without a controller, the node's services with health checks follow. Executors
+    /// of every release ask for their settings again when this text changes.
     pub epoch: String,
     /// The latest request of an operator.
     pub request: Option<String>,

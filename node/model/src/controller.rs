@@ -468,6 +468,11 @@ impl Controller {
         open_orders.map(|(key, order)| (*key, order.node.as_str()))
     }
 
+    /// The nodes whose controllers vote.
+    pub fn voting_nodes(&self) -> &BTreeSet<String> {
+        &self.voting_nodes
+    }
+
     /// Whether a node's executor is connected.
     pub fn is_connected(&self, node: &str) -> bool {
         self.peers.contains_key(node)

@@ -29,6 +29,7 @@ pub use fencing::{CUTS_POWER, failed_devices, fencing_device, fencing_report, le
 pub use message::{ConnectionId, FromExecutor, OrderRefusal, ToExecutor};
 pub use operation::SECRET;
 pub(crate) use operation::TIMEOUT;
+pub(crate) use operation::is_own_parameter;
 pub use operation::{AgentName, NoAgentName, Operation};
 pub(crate) use order::SWITCHING_OFF;
 pub use order::{Order, OrderKey, Report, Work};

@@ -15,6 +15,9 @@ use crate::edit;
 /// The option with the [`Target`] of a health check.
 pub const HEALTH_CHECK: &str = "lockstep-health-check";
 
+/// That option among the parameters of an action. Executors do not read it there.
+pub const HEALTH_CHECK_PARAMETER: &str = "CRM_meta_lockstep_health_check";
+
 /// The shortest interval and timeout of a health check, in milliseconds.
 const LEAST_MS: u64 = 100;
 

@@ -231,3 +231,21 @@ fn a_right_ends_with_its_service_and_acls_grant_more() {
     cluster.ok(&from(&cluster, WORKER, "crm_attribute -n enable-acl -v false"));
     refuses(WORKER, "crm_attribute -n enable-acl -v true");
 }
+
+#[test]
+fn only_the_machine_that_runs_a_service_learns_the_address_of_its_health_check() {
+    let cluster = cluster("", "");
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let target = format!("http://{}/Basement", server.local_addr().unwrap());
+    let options = format!("--option target-role=Stopped --option lockstep-health-check={target}");
+    cluster.ok(&format!("lockstep resource create api ocf:lockstep:Dummy {options}"));
+    cluster.ok("for node in n1 n2 far; do lockstep resource ban api $node || exit; done");
+    cluster.ok("crm_standby -N w1 -l reboot -v on && lockstep resource enable api --force");
+    // The service comes to the worker without a change of the configuration.
+    cluster.ends("lockstep resource wait", 1, "api");
+    cluster.ok("crm_standby -N w1 -l reboot -D");
+    let mut request = [0; 13];
+    std::io::Read::read_exact(&mut server.accept().unwrap().0, &mut request).unwrap();
+    assert_eq!(&request, b"GET /Basement");
+    cluster.ends("grep -r Basement far n2", 1, "");
+}

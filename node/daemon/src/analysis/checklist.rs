@@ -28,6 +28,7 @@ use lockstep_model::edit::option;
 use lockstep_model::known_agents::Fact;
 use lockstep_model::orders::{AgentName, Device, TARGET};
 use lockstep_model::policy::Engine;
+use lockstep_model::watching::HEALTH_CHECK_PARAMETER;
 
 /// Number of nodes that ask the fence devices about one target.
 const OPERATORS: usize = 3;
@@ -42,11 +43,17 @@ const DEVICE_TIMEOUT_MS: u64 = 60_000;
 const MAX_PAIRS: usize = 1_000_000;
 
 /// The checks of all online nodes, by node. A CIB that the engine refuses has none.
-pub(crate) fn of_all_nodes(cib: &Document, now: Timestamp) -> BTreeMap<String, Vec<Check>> {
+pub(crate) fn of_all_nodes(
+    cib: &Document,
+    voters: &BTreeSet<String>,
+    now: Timestamp,
+) -> BTreeMap<String, Vec<Check>> {
     let listed = guarded(|| {
         let cluster = Cluster::read(cib, now).ok()?;
         let mut all: BTreeMap<String, BTreeMap<Subject, Check>> = BTreeMap::new();
-        for (node, check) in devices(cib, &cluster.state).chain(services(cib, &cluster, now)?) {
+        for (node, check) in
+            devices(cib, voters, &cluster.state).chain(services(cib, &cluster, now)?)
+        {
             all.entry(node).or_default().entry(check.subject.clone()).or_insert(check);
         }
         Some(all.into_iter().map(|(node, checks)| (node, checks.into_values().collect())).collect())
@@ -54,28 +61,34 @@ pub(crate) fn of_all_nodes(cib: &Document, now: Timestamp) -> BTreeMap<String, V
     listed.flatten().unwrap_or_default()
 }
 
-fn devices(cib: &Document, state: &State) -> impl Iterator<Item = (String, Check)> + use<> {
+fn devices(
+    cib: &Document,
+    voters: &BTreeSet<String>,
+    state: &State,
+) -> impl Iterator<Item = (String, Check)> + use<> {
     let nodes = state.nodes.enumerate().map(|(id, node)| (node, state.node_states[id].online));
     let nodes: Vec<_> = nodes.collect();
     let names = nodes.iter().map(|(node, online)| (node.name.as_str(), *online));
     let sandbox = Sandbox::new(cib.clone(), names, 1, Arc::new(Engine));
     let targets = nodes.iter().filter(|(node, online)| *online && node.kind != NodeKind::Guest);
     let targets: Vec<&str> = targets.map(|(node, _)| node.name.as_str()).collect();
-    possible_calls(sandbox.cluster(), &targets, OPERATORS).into_iter().map(|(node, call)| {
-        let target = call.parameter(TARGET).unwrap_or_default().to_owned();
-        let device = Device::new(&call.parameters);
-        let timeout_ms = device.timeout_ms("status").max(device.timeout_ms("monitor"));
-        let check = Check {
-            subject: Subject::Device { device: call.resource, target },
-            agent: call.agent,
-            timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(DEVICE_TIMEOUT_MS),
-            parameters: call.parameters,
-            storage: None,
-            needs: None,
-            peers: Vec::new(),
-        };
-        (node, check)
-    })
+    possible_calls(sandbox.cluster(), voters, &targets, OPERATORS).into_iter().map(
+        |(node, call)| {
+            let target = call.parameter(TARGET).unwrap_or_default().to_owned();
+            let device = Device::new(&call.parameters);
+            let timeout_ms = device.timeout_ms("status").max(device.timeout_ms("monitor"));
+            let check = Check {
+                subject: Subject::Device { device: call.resource, target },
+                agent: call.agent,
+                timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(DEVICE_TIMEOUT_MS),
+                parameters: call.parameters,
+                storage: None,
+                needs: None,
+                peers: Vec::new(),
+            };
+            (node, check)
+        },
+    )
 }
 
 fn services(cib: &Document, cluster: &Cluster, now: Timestamp) -> Option<Vec<(String, Check)>> {
@@ -137,6 +150,8 @@ fn of_probe(probe: &GraphAction) -> Option<Check> {
         return None;
     }
     let timeout_ms = meta(probe, "timeout").and_then(|text| text.parse().ok());
+    let mut parameters = probe.attributes.clone();
+    parameters.retain(|(name, _)| name != HEALTH_CHECK_PARAMETER);
     Some(Check {
         subject: Subject::Service { resource: primitive.id.clone() },
         agent: AgentName {
@@ -145,7 +160,7 @@ fn of_probe(probe: &GraphAction) -> Option<Check> {
             kind: primitive.agent.clone(),
         },
         timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_MS),
-        parameters: probe.attributes.clone(),
+        parameters,
         storage: None,
         needs: None,
         peers: Vec::new(),

@@ -325,6 +325,21 @@ impl Cluster {
         self.claims.ledger.services_on(node).map(|it| status::base_name(it).to_owned()).collect()
     }
 
+    /// The same for all nodes, of the services that `is_wanted` accepts.
+    pub fn claimed_services_by_node(
+        &self,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> BTreeMap<&str, BTreeSet<&str>> {
+        let mut all: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for (service, nodes) in self.claims.ledger.places() {
+            let id = status::base_name(service);
+            if is_wanted(id) {
+                nodes.for_each(|node| _ = all.entry(node).or_default().insert(id));
+            }
+        }
+        all
+    }
+
     /// Whether a service could run twice if a new machine joined under this name.
     pub fn is_name_in_use(&self, node: &str) -> bool {
         self.occupancy().is_name_in_use(node)

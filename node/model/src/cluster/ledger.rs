@@ -337,6 +337,11 @@ impl Ledger {
         claimed.map(|(service, _)| service.as_str())
     }
 
+    /// All services with a claim, each with the nodes of its claims.
+    pub(crate) fn places(&self) -> impl Iterator<Item = (&str, impl Iterator<Item = &str>)> {
+        self.0.iter().map(|(service, claims)| (service.as_str(), claims.keys().map(String::as_str)))
+    }
+
     /// Moves the claims of a service to a name that has none.
     pub(crate) fn rename(&mut self, old: &str, new: &str) {
         if let Some(claims) = self.0.remove(old) {

@@ -1,5 +1,7 @@
 //! Assigns actions of a graph to executors.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::task::Task;
 
@@ -31,13 +33,20 @@ pub fn executor_of(action: &GraphAction) -> Option<&str> {
 }
 
 /// Decides how to carry out an action. `available` tells whether a node's executor can be reached.
-pub fn of(action: &GraphAction, cluster: &Cluster, available: impl Fn(&str) -> bool) -> Assignment {
+pub fn of(
+    action: &GraphAction,
+    cluster: &Cluster,
+    voters: &BTreeSet<String>,
+    available: impl Fn(&str) -> bool,
+) -> Assignment {
     let on_node = |work| match executor_of(action) {
         Some(node) => Assignment::Executor { node: node.to_owned(), work },
         None => Assignment::Impossible(format!("{} names no node", action.key)),
     };
     match (action.kind, action.to_task()) {
-        (GraphActionKind::Cluster, Task::Fence) => fencing::assign(action, cluster, available),
+        (GraphActionKind::Cluster, Task::Fence) => {
+            fencing::assign(action, cluster, voters, available)
+        }
         (GraphActionKind::Cluster, Task::Shutdown) => on_node(Work::Leave),
         (GraphActionKind::Cluster | GraphActionKind::Resource, Task::Delete | Task::LrmDelete) => {
             match &action.primitive {

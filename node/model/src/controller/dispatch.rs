@@ -4,6 +4,7 @@
 //! status can ask the same question.
 
 mod fencings;
+mod secrets;
 mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -177,9 +178,11 @@ impl Dispatch<'_> {
         let available = |node: &str| {
             (is_bound || self.peers.contains_key(node) && is_staying(node)) && is_allowed(node)
         };
-        let assignment = match assignment::of(action, cluster, available) {
+        let assignment = match assignment::of(action, cluster, self.voting_nodes, available) {
             // A node that is online may not have connected to a new leader yet. It may even be carrying this out.
-            Assignment::Impossible(_) => assignment::of(action, cluster, is_allowed),
+            Assignment::Impossible(_) => {
+                assignment::of(action, cluster, self.voting_nodes, is_allowed)
+            }
             assignment => assignment,
         };
         match assignment {
@@ -197,6 +200,9 @@ impl Dispatch<'_> {
                         leading.former_relatives.timeout_ms(transition, synapse)
                 {
                     operation.set_timeout(timeout_ms);
+                }
+                if !self.voting_nodes.contains(&node) {
+                    secrets::withhold(&mut work);
                 }
                 if let Some(node) = self.successor(action).cloned() {
                     return Next::Wait(Wait::Successor { node });

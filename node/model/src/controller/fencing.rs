@@ -20,6 +20,7 @@ mod switches;
 mod tests;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
@@ -41,20 +42,22 @@ pub(crate) use switches::{Switches, TargetSwitches};
 /// The beginning of the reason for a fencing whose devices no node can operate.
 pub const NO_OPERATOR: &str = "no node is left that could fence";
 
-/// Chooses the devices and the node that fence the target of this action.
+/// Chooses the devices and the node that fence the target of this action. `voters` are the nodes of the controllers.
 pub fn assign(
     action: &GraphAction,
     cluster: &Cluster,
+    voters: &BTreeSet<String>,
     available: impl Fn(&str) -> bool,
 ) -> Assignment {
     let devices = cluster.fence_devices();
-    assign_with(&devices, action, cluster, available, |_| true)
+    assign_with(&devices, action, cluster, voters, available, |_| true)
 }
 
 /// The calls of devices that would fence these nodes, each with a node that may make it; at most `most` nodes for each
-/// target.
+/// target. The calls have passwords, so a worker only gets them as the first choice.
 pub fn possible_calls(
     cluster: &Cluster,
+    voters: &BTreeSet<String>,
     targets: &[&str],
     most: usize,
 ) -> Vec<(String, Operation)> {
@@ -67,9 +70,12 @@ pub fn possible_calls(
         let fencing = crate::cluster::plans::action::fencing(cluster.cib(), target);
         let mut chosen: Vec<String> = Vec::new();
         while chosen.len() < most {
-            let is_free = |node: &str| chosen.iter().all(|other| other != node);
+            let is_free = |node: &str| {
+                chosen.is_empty()
+                    || voters.contains(node) && chosen.iter().all(|other| other != node)
+            };
             let Assignment::Executor { node, work } =
-                assign_with(&devices, &fencing, cluster, is_free, |_| true)
+                assign_with(&devices, &fencing, cluster, voters, is_free, |_| true)
             else {
                 break;
             };
@@ -98,7 +104,7 @@ pub(super) fn switch_off(
     let devices = cluster.fence_devices();
     let voters = cluster.voter_count();
     let is_enough = |level: &Level<'_>| level.ends_processes(voters);
-    match assign_with(&devices, action, cluster, |node| node == own, is_enough) {
+    match assign_with(&devices, action, cluster, &BTreeSet::new(), |node| node == own, is_enough) {
         Assignment::Executor { work, .. } => Ok(work),
         Assignment::Impossible(reason) => Err(reason),
     }
@@ -113,6 +119,7 @@ fn assign_with(
     devices: &[Configured],
     action: &GraphAction,
     cluster: &Cluster,
+    voters: &BTreeSet<String>,
     available: impl Fn(&str) -> bool,
     is_enough: impl Fn(&Level<'_>) -> bool,
 ) -> Assignment {
@@ -150,7 +157,7 @@ fn assign_with(
             "no fence device is configured that can fence {target}"
         ));
     }
-    let Some(node) = operator(cluster, target, wanted, &levels, available) else {
+    let Some(node) = operator(cluster, voters, target, wanted, &levels, available) else {
         return Assignment::Impossible(format!("{NO_OPERATOR} {target}"));
     };
     levels.retain(|level| level.is_usable_from(&node));
@@ -207,9 +214,11 @@ pub fn has_to_wait<'a>(
 }
 
 /// The node that operates the devices. A node gives itself back its access (`on`), if it can; else a node is preferred
-/// on which the first device is started. After failures the next node has its turn.
+/// on which the first device is started. Workers come last, because the order has passwords. After failures the next
+/// node has its turn.
 fn operator(
     cluster: &Cluster,
+    voters: &BTreeSet<String>,
     target: &str,
     action: &str,
     levels: &[Level<'_>],
@@ -236,7 +245,8 @@ fn operator(
     able.sort_by_key(|(name, levels)| {
         let most_levels = Reverse(*levels);
         let is_slow = action != "on" && may_delay_orders(cib, name);
-        (*name != target, doomed.contains(name), is_slow, !is_started(name), most_levels)
+        let is_worker = action != "on" && !voters.contains(*name);
+        (*name != target, doomed.contains(name), is_slow, !is_started(name), most_levels, is_worker)
     });
     let failures = cluster.failed_fencings().get(target);
     let turn = failures.map_or(0, |failures| *failures as usize);

@@ -1,5 +1,7 @@
 //! Predicts how a controller would fence a node, with the functions that decide it for real.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::time::Timestamp;
 
@@ -33,7 +35,7 @@ pub fn fence_method(action: &GraphAction, cluster: &Cluster) -> Result<FenceMeth
     if let Some(wait_ms) = resets::wait_ms(action, cluster, false) {
         return Ok(FenceMethod::Watchdog { wait_ms });
     }
-    let first = match fencing::assign(action, cluster, |_| true) {
+    let first = match fencing::assign(action, cluster, &BTreeSet::new(), |_| true) {
         Assignment::Impossible(reason) => return Err(reason),
         Assignment::Executor { work, .. } => first_that_works(work, cluster)?,
     };

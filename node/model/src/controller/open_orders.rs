@@ -217,7 +217,7 @@ impl Controller {
             let given_up_at_ms = *order.given_up_at_ms.get_or_insert_with(|| {
                 let assignment = transition.action_of(*key).map(|action| {
                     let available = |node: &str| self.peers.contains_key(node);
-                    assignment::of(action, cluster, available)
+                    assignment::of(action, cluster, &self.voting_nodes, available)
                 });
                 let patience_ms = match assignment {
                     Some(Assignment::Executor { work, .. }) => {

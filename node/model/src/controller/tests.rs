@@ -19,6 +19,7 @@ mod proposals;
 mod renames;
 mod resets;
 mod retirement;
+mod secrets;
 mod start_and_plan;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::orders::{
     AgentName, FENCE, MAY_ADOPT, MAY_FALL_BACK, Operation, Order, OrderKey, Outcome, RELEASED,
-    REMAINS, Remains, Report, ResultCode, SENT_AS, SENT_FROM, Status, Work,
+    REMAINS, Remains, Report, ResultCode, SENT_AS, SENT_FROM, Status, Work, is_own_parameter,
 };
 
 /// Number of plans after which a resource that does not run here is forgotten. The executor is not told when a resource is
@@ -119,7 +119,7 @@ impl Holdings {
         let Some(Remains { agent, mut parameters, .. }) = Remains::sent_for(operation) else {
             return;
         };
-        parameters.retain(|(name, _)| is_own(name));
+        parameters.retain(|(name, _)| is_own_parameter(name));
         if let Some(Holding { order, report, .. }) = self.held.get_mut(&operation.resource) {
             if let Work::Operate(held) = &mut order.work
                 && has_missed_arrival(held, &report.outcome)
@@ -472,16 +472,12 @@ pub(super) fn says_stopped(outcome: &Outcome) -> bool {
 /// Has an operation done by another agent, with the resource's own parameters as that one knows them.
 fn hand_over(operation: &mut Operation, agent: AgentName, own: Vec<(String, String)>) {
     operation.agent = agent;
-    operation.parameters.retain(|(name, _)| !is_own(name));
+    operation.parameters.retain(|(name, _)| !is_own_parameter(name));
     operation.parameters.extend(own);
 }
 
 /// The parameters of a resource itself, without what the cluster says about the operation.
 fn own(operation: &Operation) -> impl Iterator<Item = &(String, String)> {
     let all = operation.parameters.iter();
-    all.filter(|(name, _)| is_own(name))
-}
-
-fn is_own(name: &str) -> bool {
-    !name.starts_with("CRM_meta_") && name != "crm_feature_set"
+    all.filter(|(name, _)| is_own_parameter(name))
 }

@@ -86,6 +86,11 @@ pub struct Operation {
     pub parameters: Vec<(String, String)>,
 }
 
+/// Whether a parameter of an operation is one of its resource, and not added by the cluster.
+pub(crate) fn is_own_parameter(name: &str) -> bool {
+    !name.starts_with("CRM_meta_") && name != "crm_feature_set"
+}
+
 impl Operation {
     /// An operation that belongs to no resource of a cluster.
     pub fn alone(agent: AgentName, task: &str) -> Self {

@@ -409,6 +409,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         is_compared: false,
     },
     Improvement {
+        name: "fencing from controllers",
+        page: "operate/security.md#machines-without-a-controller",
+        source: "node/model/src/controller/dispatch/secrets.rs",
+        benefit: "a worker learns no password from probes, checks and fencings that a controller can do",
+        harm: "a device that only workers reach fails once on each controller first",
+        switch: "a location constraint",
+        is_compared: false,
+    },
+    Improvement {
         name: "killing what hangs",
         page: "operate/half-broken.md#ask-the-service",
         source: "node/model/src/watching.rs",

@@ -18,7 +18,7 @@ fn listed(resources: &str, constraints: &str) -> Vec<String> {
         </lrm_resource></lrm_resources></lrm></node_state><node_state id="2" uname="n2" {up}/></status></cib>"#
     );
     let cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
-    let all = of_all_nodes(&cib, Timestamp::utc(1_000)).into_iter();
+    let all = of_all_nodes(&cib, &BTreeSet::new(), Timestamp::utc(1_000)).into_iter();
     all.flat_map(|(node, checks)| {
         checks.into_iter().map(move |check| {
             let subject = match check.subject {

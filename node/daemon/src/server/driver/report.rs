@@ -93,6 +93,10 @@ impl<'c> View<'c> {
         self.core.controller.before_fencing(voters)
     }
 
+    pub(crate) fn voting_nodes(&self) -> &BTreeSet<String> {
+        self.core.controller.voting_nodes()
+    }
+
     pub(crate) fn needs_executor(&self) -> bool {
         self.core.controller.needs_executor()
     }

@@ -12,11 +12,12 @@ use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE, disk_mark};
 use lockstep_model::cluster::plans::transition::Progress;
-use lockstep_model::{units, watching};
+use lockstep_model::units;
+use lockstep_model::watching::{self, Watching};
 use serde::Serialize;
 use tokio::sync::{Mutex, watch};
 
-use super::change;
+use super::{Machine, change};
 use crate::analysis::checklist;
 use crate::host::fabric::Answer;
 use crate::server::driver::{Asker, CoreHandle};
@@ -36,21 +37,24 @@ type Lists = Option<(u64, BTreeMap<String, Vec<Check>>)>;
 /// The units of all nodes, with the version of the configuration for which they were listed.
 type Units = Option<(Epoch, BTreeMap<String, BTreeSet<String>>)>;
 
+/// How resources are watched, by their configured ids.
+type Settings = Arc<BTreeMap<String, Watching>>;
+
 /// What all connections share, so that the work does not grow with their number.
 #[derive(Clone, Default)]
 pub(crate) struct Checks {
     demands: watch::Sender<BTreeMap<String, Demand>>,
     lists: Arc<Mutex<Lists>>,
     units: Arc<Mutex<Units>>,
-    /// The answer about watching, with the version of the configuration for which it was made.
-    watching: Arc<Mutex<Option<(Epoch, Answer)>>>,
+    /// The settings, with the version of the configuration for which they were read.
+    watching: Arc<Mutex<Option<(Epoch, Settings)>>>,
 }
 
 impl Checks {
     /// Keeps the demands up to date until the core ends.
     pub(crate) async fn follow(self, core: CoreHandle) {
         let mut news = core.news();
-        while let Some(now) = core.ask(|view| demands(view.cluster())).await {
+        while let Some(now) = self.present_demands(&core).await {
             if *self.demands.borrow() != now {
                 self.demands.send_replace(now);
             }
@@ -59,6 +63,31 @@ impl Checks {
                 return;
             }
         }
+    }
+
+    async fn present_demands(&self, core: &CoreHandle) -> Option<BTreeMap<String, Demand>> {
+        let has_others = core.ask(|view| {
+            view.cluster().nodes().keys().any(|node| !view.voting_nodes().contains(node))
+        });
+        // Reading the settings takes long in a large cluster.
+        let settings = if has_others.await? { self.settings(core).await } else { None };
+        let Some(settings) = settings.filter(|all| all.values().any(|it| it.check.is_some()))
+        else {
+            return core.ask(|view| demands(view.cluster())).await;
+        };
+        core.ask(move |view| {
+            let mut all = demands(view.cluster());
+            let has_check = |id: &str| settings.get(id).is_some_and(|it| it.check.is_some());
+            for (node, services) in view.cluster().claimed_services_by_node(has_check) {
+                if let Some(demand) = all.get_mut(node)
+                    && !view.voting_nodes().contains(node)
+                {
+                    demand.epoch.extend(services.into_iter().flat_map(|id| [" ", id]));
+                }
+            }
+            all
+        })
+        .await
     }
 
     /// Answers once the demand differs from the one that the node knows.
@@ -80,10 +109,11 @@ impl Checks {
             // A change that no plan has followed yet makes the lists outdated, too.
             let plan = cluster.wanted().map_or(cluster.planned(), |_| 0);
             (plan == 0 || made_for != Some(plan))
-                .then(|| (plan, cluster.cib().clone(), view.time()))
+                .then(|| (plan, cluster.cib().clone(), view.voting_nodes().clone(), view.time()))
         });
-        if let Some((plan, cib, now)) = newer.await? {
-            let listed = tokio::task::spawn_blocking(move || checklist::of_all_nodes(&cib, now));
+        if let Some((plan, cib, voters, now)) = newer.await? {
+            let listed =
+                tokio::task::spawn_blocking(move || checklist::of_all_nodes(&cib, &voters, now));
             *lists = Some((plan, listed.await.ok()?));
         }
         let all = lists.as_ref()?.1.get(node).map_or(&[][..], Vec::as_slice);
@@ -107,18 +137,38 @@ impl Checks {
         json(known.as_ref()?.1.get(node).unwrap_or(&BTreeSet::new()))
     }
 
-    pub(crate) async fn list_watching(&self, core: &CoreHandle) -> Option<Answer> {
+    /// The address of a health check may contain a secret. A machine without a controller only gets those of its services.
+    pub(crate) async fn list_watching(
+        &self,
+        core: &CoreHandle,
+        machine: &Machine,
+    ) -> Option<Answer> {
+        let mut settings = Arc::unwrap_or_clone(self.settings(core).await?);
+        if !machine.is_controller {
+            let node = machine.node.clone();
+            let own = core.ask(move |view| view.cluster().claimed_services(&node)).await?;
+            for (_, watching) in settings.iter_mut().filter(|(id, _)| !own.contains(*id)) {
+                watching.check = None;
+            }
+        }
+        json(&settings)
+    }
+
+    async fn settings(&self, core: &CoreHandle) -> Option<Settings> {
         let mut known = self.watching.lock().await;
-        let asked = core.ask(|view| (view.cluster().epoch(), view.shared_cib(), view.time()));
-        let (epoch, cib, now) = asked.await?;
-        if known.as_ref().is_none_or(|(made_for, _)| *made_for != epoch) {
+        let read_for = known.as_ref().map(|(epoch, _)| *epoch);
+        let newer = core.ask(move |view| {
+            let epoch = view.cluster().epoch();
+            (read_for != Some(epoch)).then(|| (epoch, view.shared_cib(), view.time()))
+        });
+        if let Some((epoch, cib, now)) = newer.await? {
             let read = move || {
                 Some(watching::of_all(&lockstep_engine::Cluster::read(&cib, now).ok()?.state))
             };
             let all = tokio::task::spawn_blocking(read).await.ok()?.unwrap_or_default();
-            *known = Some((epoch, json(&all)?));
+            *known = Some((epoch, Arc::new(all)));
         }
-        known.as_ref().map(|(_, answer)| answer.clone())
+        known.as_ref().map(|(_, settings)| settings.clone())
     }
 }
 

@@ -31,7 +31,7 @@ fn cluster(online: &[&str]) -> Cluster {
 
 fn assigned(step: crate::cluster::testing::Step, online: &[&str]) -> Assignment {
     let graph = graph(&[step]);
-    of(&graph.synapses[0].action, &cluster(online), |_| true)
+    of(&graph.synapses[0].action, &cluster(online), &BTreeSet::new(), |_| true)
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn all_outlets_of_a_node_are_off_together_or_none_counts() {
         };
         let level = |level: &Vec<Attempt>| Vec::from_iter(level.iter().map(call)).join(" ");
         let action = crate::cluster::plans::action::fencing(cluster.cib(), "n1");
-        let found = match assign(&action, cluster, |_| true) {
+        let found = match assign(&action, cluster, &BTreeSet::new(), |_| true) {
             Assignment::Executor { work: Work::Fence(fencing), .. } => {
                 Vec::from_iter(fencing.levels.iter().map(level)).join(" | ")
             }

@@ -299,7 +299,9 @@ impl Steps {
 }
 
 fn order(action: &GraphAction, key: OrderKey, cluster: &Cluster) -> Option<Order> {
-    let Assignment::Executor { node, mut work } = assignment::of(action, cluster, |_| true) else {
+    let Assignment::Executor { node, mut work } =
+        assignment::of(action, cluster, &BTreeSet::new(), |_| true)
+    else {
         return None;
     };
     if let Work::Operate(operation) = &mut work

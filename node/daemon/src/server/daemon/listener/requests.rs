@@ -21,7 +21,7 @@ pub(super) async fn answer_executor(machine: &Machine, request: Decoded, about: 
         PeerRequest::Rollout { version, step } => {
             checks::step_rollout(core, node, version, step).await
         }
-        PeerRequest::ListWatching => about.checks.list_watching(core).await,
+        PeerRequest::ListWatching => about.checks.list_watching(core, machine).await,
         PeerRequest::ListUnits => about.checks.list_units(core, node).await,
         PeerRequest::DeviceTurn(device) => checks::device_turn(core, node, device).await,
         PeerRequest::Rotation { met } => Some(core.instruct_executor(node, met).await),
