@@ -1,12 +1,12 @@
 //! Stops or demotes resources on this controller's node without a quorum: as `no-quorum-policy` says,
 //! or all of them if the node leaves ([`super::departure`]).
 //!
-//! Without a quorum, a controller does not know what the others decide. So it only acts on its own
-//! node, and on [`workers`] without a leader. It plans on its last state, and its own executor carries out the stops and demotions of
-//! that plan, in order. It waits a while first, because an election is not a loss of quorum. What a
-//! plan would only move stays in place, because no other node could be told to start it. Half of
-//! the controllers first try to continue without the others ([`super::take_over`]). Nothing is stopped
-//! while only pausing disks are in the way ([`super::health`]).
+//! Without a quorum, a controller does not know what the others decide. So it only acts on its own node, and on
+//! [`workers`] without a leader. It plans on its last state, and its own executor carries out the stops and demotions
+//! of that plan, in order. It waits a while first, because an election is not a loss of quorum. What a plan would only
+//! move stays in place, because no other node could be told to start it. Half of the controllers first try to continue
+//! without the others ([`super::take_over`]). Nothing is stopped while only pausing disks are in the way
+//! ([`super::health`]).
 //!
 //! The executor accepts such an order only while it follows no other leader. It answers a repeated
 //! order with its result, unless it followed a leader since, which may have started the resource

@@ -6,8 +6,8 @@ use utoipa::ToSchema;
 /// The header in which root names the user who has called `sudo`.
 pub(crate) const SUDO_USER: &str = "lockstep-sudo-user";
 
-/// The header with which Lockstep's own programs ask for no review. The commands have made theirs, and Pacemaker's tools
-/// accept what Pacemaker accepts.
+/// The header with which Lockstep's own programs ask for no review. The commands have made theirs, and Pacemaker's
+/// tools accept what Pacemaker accepts.
 pub(crate) const REVIEWED: &str = "lockstep-reviewed";
 
 /// Upper bound on the message of a change, in bytes.
