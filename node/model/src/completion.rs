@@ -1,4 +1,4 @@
-//! Completes resources with the monitors, timeouts and options that their agents need, whoever has configured them.
+//! Completes resources with the monitors, timeouts and options that their agents need, whichever tool has made them.
 //!
 //! The configuration stays as it is. Executors report their agents' [`Advice`], and the status section keeps it. The
 //! engine reads it there, so plans, previews and explanations agree.

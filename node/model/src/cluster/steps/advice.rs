@@ -16,7 +16,7 @@ const FOUND: &str = "lockstep-found";
 
 impl Cluster {
     /// Nodes may have different versions of an agent, so the advice stays with the node that gave it first. A remote node
-    /// may belong to someone else, and only counts until a member has spoken.
+    /// may belong to a tenant, and only counts until a member has spoken.
     pub(super) fn take_advice(&mut self, node: &str, advice: &Advice, news: &mut Vec<What>) {
         let rank =
             |node: &str| (status::node_id(&self.cib, node).is_some(), !self.nodes.is_remote(node));
