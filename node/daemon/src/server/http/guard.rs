@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use axum::response::Response;
 use lockstep_engine::parse::Document;
 use lockstep_model::acl::{Denied, Rights};
 use lockstep_model::cluster::command::Command;
 use tokio::task::spawn_blocking;
 
 use super::review;
+use super::server::problem;
 use crate::server::driver::{CoreHandle, SubmitError};
 
 /// The rights of a request's sender, with the CIB that grants them. Requests of other senders lack this extension.
@@ -34,13 +36,15 @@ pub(super) enum NotDone {
 }
 
 impl FromRequestParts<CoreHandle> for Guarded {
-    type Rejection = !;
+    type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, !> {
+    async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, Response> {
+        let accepts_fencings = review::accepts_fencings(parts)
+            .map_err(|error| problem(error.status(), error.body_text(), None))?;
         Ok(Self {
             core: core.clone(),
             restriction: parts.extensions.get().cloned(),
-            accepts_fencings: review::accepts_fencings(parts),
+            accepts_fencings,
         })
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::Query;
+use axum::extract::rejection::QueryRejection;
 use axum::http::request::Parts;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::patch;
@@ -28,9 +29,9 @@ pub(super) struct Force {
 }
 
 /// Whether the sender of a request accepts the fencings that it causes.
-pub(super) fn accepts_fencings(request: &Parts) -> bool {
-    request.headers.contains_key(REVIEWED)
-        || Query::<Force>::try_from_uri(&request.uri).is_ok_and(|query| query.force)
+pub(super) fn accepts_fencings(request: &Parts) -> Result<bool, QueryRejection> {
+    let query = Query::<Force>::try_from_uri(&request.uri)?;
+    Ok(query.force || request.headers.contains_key(REVIEWED))
 }
 
 /// The nodes that would only be fenced because of a command. Without a preview, there are none.
