@@ -29,14 +29,14 @@ use crate::cluster::status::{self, attributes, base_name};
 use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};
 
 /// Upper bound on the engine's runs for one list of changes. The changes that are left over are not made.
-const TRIALS: usize = 32;
+pub(super) const TRIALS: usize = 32;
 
 /// The failures of a resource on a node.
 pub(super) struct Failures {
     pub(super) node: String,
     pub(super) resource: String,
     pub(super) count: u64,
-    latest: i64,
+    pub(super) latest: i64,
     is_unanswered: bool,
 }
 

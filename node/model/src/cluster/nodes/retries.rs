@@ -5,11 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
 use super::cure_policy::CurePolicy;
-use super::failing::{Failures, Standing, all_failures, held_for_operator};
+use super::failing::{Failures, Standing, TRIALS, all_failures, held_for_operator};
 use crate::cluster::cib::Cib;
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::prospects::Course;
@@ -22,24 +21,25 @@ pub(in crate::cluster) fn retry_failed_starts(cib: &mut Cib, now: Timestamp) -> 
     if due.is_empty() {
         return Vec::new();
     }
-    let before = cib.prospects(now);
-    let mut trial = cib.xml.clone();
-    due.iter().for_each(|it| clear(&mut trial, it));
-    let best = cib.policy.prospects(&trial, now);
-    // If this attempt fails, the engine would take any other node that is open, and move healthy services there.
-    let used = due.iter().filter(|it| best.have_place(&it.resource, &it.node));
-    trial = cib.xml.clone();
-    used.for_each(|it| clear(&mut trial, it));
-    let after = cib.policy.prospects(&trial, now);
-    let begun = Vec::from_iter(after.newly(Course::Begins, &before).cloned());
-    if begun.is_empty() || !after.keep_the_places_of(&before) {
-        return Vec::new();
+    let (mut before, mut begun) = (cib.prospects(now), Vec::new());
+    // Each place by itself: if an attempt fails, the engine takes any other node that is open, and moves services there.
+    for Failures { node, resource, .. } in due.iter().take(TRIALS) {
+        let mut trial = cib.xml.clone();
+        failures::clear(&mut trial, node, resource, None);
+        failures::forget_last(&mut trial, node, resource, None);
+        let after = cib.policy.prospects(&trial, now);
+        if after.newly(Course::Begins, &before).next().is_some()
+            && after.keep_the_places_of(&before)
+        {
+            begun.extend(after.newly(Course::Begins, &before).cloned());
+            (cib.xml, before) = (trial, after);
+        }
     }
-    cib.xml = trial;
     begun
 }
 
-/// The old failures that ban a service which works nowhere, and that no operator has chosen to keep.
+/// The old failures that ban a service which works nowhere, and that no operator has chosen to keep. The oldest
+/// come first, so that the nodes take turns.
 fn due(cib: &Cib, now: Timestamp) -> Vec<Failures> {
     let mut all = all_failures(cib, now);
     all.retain(|it| it.count >= failures::INFINITY && it.has_expired(now));
@@ -59,10 +59,6 @@ fn due(cib: &Cib, now: Timestamp) -> Vec<Failures> {
             && failures.standing(&read.state) == Standing::Absent
             && !failures.works_in(&read.state)
     });
+    all.sort_by_key(|it| it.latest);
     all
-}
-
-fn clear(cib: &mut Document, Failures { node, resource, .. }: &Failures) {
-    failures::clear(cib, node, resource, None);
-    failures::forget_last(cib, node, resource, None);
 }
