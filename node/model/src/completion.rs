@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::config::advice::{ACTIONS, ADDED, OPTION};
+use lockstep_engine::config::advice::{ACTIONS, ADDED, OPTION, TIMEOUT};
 use lockstep_engine::config::{
     Config, Evaluation, OperationContext, Resource, Role, operation, operation_meta, resolve,
 };
@@ -62,6 +62,11 @@ pub fn advice(agent: AgentName, actions: &[Action]) -> Advice {
 /// The node from which the cluster has an agent's advice.
 pub(crate) fn adviser<'c>(cib: &'c Document, agent: &AgentName) -> Option<&'c str> {
     cib.attr(entry(cib, agent)?, "node")
+}
+
+/// The timeout that an agent recommends for an action, in milliseconds, if that exceeds the default.
+pub(crate) fn advised_timeout_ms(cib: &Document, agent: &AgentName, action: &str) -> Option<u64> {
+    cib.attr(entry(cib, agent)?, &format!("{action}{TIMEOUT}"))?.parse().ok()
 }
 
 /// Whether the status section has this advice.

@@ -9,7 +9,8 @@ use super::fencing;
 use crate::cluster::Cluster;
 use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta, resource};
 use crate::cluster::status;
-use crate::edit::meta;
+use crate::completion;
+use crate::edit::{meta, update};
 use crate::orders::{
     AgentName, FENCE, MAY_ADOPT, MAY_CLEAR, MAY_FALL_BACK, Operation, SENT_AS, Work,
 };
@@ -64,6 +65,7 @@ pub fn of(
         },
         (GraphActionKind::Resource, _) => match operation(action) {
             Some(mut operation) => {
+                allow_for_former_agent(&mut operation, action, cluster);
                 operation.parameters.extend(arrival(action, cluster));
                 operation.parameters.extend(adoption(action, cluster));
                 operation.parameters.extend(fallback(action, cluster));
@@ -101,6 +103,21 @@ fn fallback(action: &GraphAction, cluster: &Cluster) -> Option<(String, String)>
     let is_monitor = action.to_task() == Task::Monitor && interval_ms(action) > 0;
     let is_unmanaged = is_monitor && meta::is_unmanaged(cluster.cib(), resource(action)?);
     is_unmanaged.then(|| (MAY_FALL_BACK.to_owned(), "true".to_owned()))
+}
+
+/// The agent that has started a service also ends it, and may need more time than the configured one.
+fn allow_for_former_agent(operation: &mut Operation, action: &GraphAction, cluster: &Cluster) {
+    let cib = cluster.cib();
+    let advised = || {
+        let history = status::resource_history(cib, executor_of(action)?, &operation.resource)?;
+        let former = update::agent(cib, history).filter(|it| *it != operation.agent)?;
+        completion::advised_timeout_ms(cib, &former, &operation.task)
+    };
+    if matches!(action.to_task(), Task::Stop | Task::Demote)
+        && let Some(timeout_ms) = advised().filter(|ms| *ms > operation.timeout_ms)
+    {
+        operation.set_timeout(timeout_ms);
+    }
 }
 
 /// The parameter that lets a probe end the processes of a failed start, after an operator's cleanup.

@@ -129,6 +129,20 @@ fn what_an_operator_has_set_stays() {
 }
 
 #[test]
+fn the_former_agent_has_its_own_time_to_stop() {
+    let cib = CIB.replace("RESOURCES", WEB);
+    let mut sim = serving(&cib);
+    sim.step_node("n1", Input::Advised(advice("2min")));
+    sim.run(1_000);
+    sim.configure_as(&cib.replace(r#"type="y""#, r#"type="z""#));
+    while !sim.runs("stop") {
+        assert!(sim.play_one());
+    }
+    let stop = sim.find_agent(|_, it| it.task == "stop").unwrap().2;
+    assert_eq!((&*stop.agent.kind, stop.timeout_ms), ("y", 120_000));
+}
+
+#[test]
 fn the_advice_stays_with_the_node_that_gave_it_first() {
     let mut sim = serving(&CIB.replace("RESOURCES", WEB));
     for (node, stop, expected) in
