@@ -290,7 +290,7 @@ impl<'c> View<'c> {
         said.extend(self.core.controller.policy_without_quorum(self.now()));
         let is_worker = |node: &&str| group.members.names.values().all(|name| name != node);
         if self.core.controller.connected().any(|node| is_worker(&node)) {
-            said.push("workers keep their services, whatever no-quorum-policy says".to_owned());
+            said.push("the state of services on workers is not known".to_owned());
         }
         Some(said.join("; "))
     }
