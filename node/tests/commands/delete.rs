@@ -66,6 +66,9 @@ fn services_whose_ids_are_changed_are_back_without_waiting_for_a_monitor() {
     let change = |script: &str| {
         cluster.ok(&format!("lockstep config export | sed '{script}' > new.xml && lockstep config replace new.xml --force"));
     };
+    let unforced =
+        r#"lockstep config export | sed 's/"disk/"volume/g' | lockstep config replace -"#;
+    cluster.ends(unforced, 107, "lockstep resource rename disk volume");
     change(r#"s/"disk/"volume/g; s/"db/"pg/g"#);
     cluster.ok("lockstep resource wait shop && test -e first -a -e second");
     cluster.prints("lockstep status", "All is well");

@@ -95,6 +95,18 @@ pub fn new_twins(
     twins
 }
 
+/// The resources that `after` has under new ids, each as its old id and its new one.
+pub fn new_ids<'c>(before: &'c Document, after: &'c Document) -> Vec<(&'c str, &'c str)> {
+    let only_in = |one: &'c Document, other: &'c Document| {
+        let known = BTreeSet::from_iter(owners(other).map(|it| it.id));
+        owners(one).filter(move |it| !known.contains(it.id))
+    };
+    let identity = |it: &Owner<'c>| Some((it.agent.clone(), it.thing(&[])?));
+    let deleted =
+        BTreeMap::from_iter(only_in(before, after).filter_map(|it| Some((identity(&it)?, it.id))));
+    only_in(after, before).filter_map(|it| Some((*deleted.get(&identity(&it)?)?, it.id))).collect()
+}
+
 /// Names no values, because they may be secrets.
 fn words(twin: &Owner<'_>, other: &str, thing: &Thing<'_>, may_be_renamed: bool) -> String {
     let Owner { id, agent, .. } = twin;

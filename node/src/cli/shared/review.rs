@@ -131,8 +131,11 @@ pub(crate) fn configuration(
     consent: Consent,
 ) -> Outcome {
     match policy::admit(new, Live::now()) {
-        Ok(new) => Change { before, after: &configured(live, before, &new.cib)?, way: Way::AtOnce }
-            .review(live, consent),
+        Ok(new) => {
+            let after = &configured(live, before, &new.cib)?;
+            hazards::refuse_new_ids(live, [before, after], consent)?;
+            Change { before, after, way: Way::AtOnce }.review(live, consent)
+        }
         Err(refused) if live.is_dry_run() => {
             Err(super::notes::not_admitted("the new configuration", &refused))
         }

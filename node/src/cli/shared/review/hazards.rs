@@ -9,6 +9,9 @@ use lockstep_daemon::analysis::changes;
 use lockstep_daemon::api::types::Preview;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status::pacemaker;
+use lockstep_model::cluster::{base_name, view};
+use lockstep_model::command_line::CommandLine;
+use lockstep_model::edit::twins;
 use lockstep_model::policy::fence_devices::Gaps;
 
 use super::{left_behind, refused};
@@ -47,6 +50,29 @@ pub(super) fn refuse_restarts<'p>(
     Err(refused(&format!(
         "{device} unfences its nodes after this change, which interrupts {}",
         some_of(&others)
+    )))
+}
+
+/// Refuses a new id for a running service. The stop of the old id would not wait for the services that depend on it.
+pub(super) fn refuse_new_ids(
+    live: &Live,
+    [before, after]: [&Document; 2],
+    consent: Consent,
+) -> Outcome {
+    if consent.errors || live.is_file() {
+        return Ok(());
+    }
+    let resources = LazyCell::new(|| view::resources(before));
+    let runs =
+        |id: &str| resources.iter().any(|it| base_name(&it.id) == id && !it.active.is_empty());
+    let Some((old, new)) = twins::new_ids(before, after).into_iter().find(|(old, _)| runs(old))
+    else {
+        return Ok(());
+    };
+    let rename = CommandLine::new("lockstep resource rename").arg(old).arg(new);
+    Err(refused(&format!(
+        "{new} is {old} under a new id, so it would be stopped under the services that need it\n\
+         `{rename}` keeps it running."
     )))
 }
 
