@@ -13,7 +13,7 @@ use lockstep_engine::time::Timestamp;
 use super::Goal;
 use super::steps::{Attempt, Steps};
 use crate::cluster::attributes::{self, SHUTDOWN};
-use crate::cluster::plans::action::{is_on, resource};
+use crate::cluster::plans::action::{is_on, is_unfencing, resource};
 use crate::cluster::plans::policy::{Policy, guarded};
 use crate::cluster::queries::retirement;
 use crate::cluster::view::unstoppable;
@@ -76,7 +76,7 @@ impl Situation<'_> {
         retirement::amend(&mut graph, cluster, policy, &cib, time);
         let has = |task| {
             let mut actions = graph.synapses.iter().map(|synapse| &synapse.action);
-            actions.any(|action| action.to_task() == task && is_on(action, node))
+            actions.any(|it| it.to_task() == task && is_on(it, node) && !is_unfencing(it))
         };
         // The executor knows better than an outdated log.
         let trusted = inventory.filter(|_| is_log_outdated);
