@@ -150,7 +150,7 @@ pub enum Verdict {
         code: i32,
         why: String,
     },
-    /// The agent cannot be run, so the stop after a failed start would fail, too.
+    /// The agent cannot be run, so the stop of a running service would fail, too.
     NoAgent {
         why: String,
     },

@@ -32,6 +32,8 @@ pub(super) struct Holdings {
     unseen: BTreeSet<String>,
     /// Those of them that were started before the machine's latest boot.
     before_boot: BTreeSet<String>,
+    /// Resources whose latest order was a start that found no agent.
+    never_started: BTreeSet<String>,
 }
 
 /// The agent that gets an operation.
@@ -106,6 +108,13 @@ impl Holdings {
         !self.holds(resource) && self.absent.contains_key(resource)
     }
 
+    /// Whether an operation is the stop after a start without an agent. It would fail, too, and have the node fenced.
+    pub(super) fn has_nothing_to_stop(&self, operation: &Operation) -> bool {
+        operation.task == "stop"
+            && self.never_started.contains(&operation.resource)
+            && !self.holds(&operation.resource)
+    }
+
     /// The sequence number of the report since which a resource is held.
     pub(super) fn since(&self, resource: &str) -> Option<u64> {
         self.held.get(resource).map(|holding| holding.report.sequence)
@@ -163,6 +172,11 @@ impl Holdings {
         // After an order of a controller without quorum, the cluster still does not know what runs.
         if order.key.is_planned() {
             self.unseen.remove(resource);
+        }
+        if operation.task == "start" && report.outcome.status.lacks_agent() {
+            self.never_started.insert(resource.to_owned());
+        } else if operation.task != "notify" {
+            self.never_started.remove(resource);
         }
         let Some(holds) = after(operation, &report.outcome) else {
             return;

@@ -129,11 +129,18 @@ impl Executor {
         };
         match &order.work {
             Work::Operate(_) if order.new_name().is_some() => Turn::Finish(done()),
+            Work::Operate(operation) if self.holdings.has_nothing_to_stop(operation) => {
+                Turn::Finish(done())
+            }
             Work::Operate(operation) => {
                 let mut operation = operation.clone();
                 match self.holdings.assign(&mut operation) {
                     recipient @ (Recipient::Holder | Recipient::Heir) => {
                         Turn::unordered(operation, recipient)
+                    }
+                    // A second call may follow.
+                    Recipient::Final if self.holdings.fall_back(&mut operation.clone()) => {
+                        Turn::unordered(operation, Recipient::Final)
                     }
                     recipient @ Recipient::Final => Turn::Run {
                         order: order.key.to_string(),

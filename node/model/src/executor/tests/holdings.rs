@@ -367,3 +367,18 @@ fn a_resource_that_has_long_been_stopped_is_forgotten_and_a_running_one_is_not()
     assert_eq!(carry_out(500 + ABSENCE_KEPT, "db", "start"), (true, true));
     assert_eq!(carry_out(501 + ABSENCE_KEPT, "db", "stop"), (false, true));
 }
+
+#[test]
+fn a_start_without_an_agent_leaves_nothing_to_stop_unless_the_service_ran_before() {
+    for (has_run, calls) in [(false, 0), (true, 1)] {
+        let mut rig = Rig::led_by(LEADER, 1);
+        if has_run {
+            ordered(&mut rig, 1, by("a", "start", 0), ResultCode::OK);
+        }
+        let start = rig.order(1, order(1, 2, Work::Operate(by("a", "start", 0))));
+        rig.end(start.runs[0].run, Outcome::not_installed("no such agent"));
+        let stop = rig.order(1, order(1, 3, Work::Operate(by("a", "stop", 0))));
+        assert_eq!(stop.runs.len(), calls);
+        assert_eq!(reports(&stop).iter().any(|it| it.3 == ResultCode::OK), !has_run);
+    }
+}

@@ -168,8 +168,12 @@ impl Play<'_> {
             return Some(ResultCode::UNKNOWN_ERROR.0);
         }
         let place = (node(action).to_owned(), resource(action)?.to_owned());
+        let has_failed =
+            || status::failed_at(self.sandbox.cluster().cib(), &place.0, &place.1).is_some();
         match (self.baseline.defects.get(&place)?, action.to_task()) {
             (Verdict::Fails { code, .. }, Task::Start | Task::MigrateFrom) => Some(*code),
+            // A start without an agent leaves nothing to stop.
+            (Verdict::NoAgent { .. }, Task::Stop) if has_failed() => None,
             (Verdict::NoAgent { .. }, Task::Start | Task::MigrateFrom | Task::Stop) => {
                 Some(ResultCode::NOT_INSTALLED.0)
             }
