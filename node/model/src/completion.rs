@@ -25,8 +25,8 @@ const PATH: [&str; 2] = ["status", ADVICE];
 const NOTIFY: &str = "notify";
 const PROVIDES: &str = "provides";
 
-/// The reason in the history entry of an added monitor that has not found its service yet.
-pub(crate) const NOT_FOUND: &str = "its agent has not found it since its start";
+/// The attribute of a history that says whether an added monitor has ever found its service.
+pub(crate) const FOUND: &str = "lockstep-found";
 
 /// Advice for more agents than this replaces that of agents which are not in use.
 const MAX_AGENTS: usize = 1_000;
@@ -135,9 +135,7 @@ fn needed_option(agent: &AgentName) -> Option<&'static str> {
 pub fn never_found(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
     let states = places::node_states(cib).filter_map(|it| Some((it, cib.attr(it, "uname")?)));
     states.flat_map(move |(state, node)| {
-        let is_missed = move |history: &ElementId| {
-            cib.children(*history).any(|entry| cib.attr(entry, "exit-reason") == Some(NOT_FOUND))
-        };
+        let is_missed = move |history: &ElementId| cib.attr(*history, FOUND) == Some("false");
         places::histories(cib, state)
             .filter(is_missed)
             .filter_map(move |it| Some((cib.id(it)?, node)))

@@ -1,6 +1,7 @@
 //! Services that count as started, although their agents do not find them.
 
 use lockstep_engine::Severity;
+use lockstep_engine::config::advice::ADDED;
 use lockstep_model::command_line::CommandLine;
 use lockstep_model::completion;
 
@@ -14,6 +15,9 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         let mut named =
             state.resources.enumerate().filter(|(_, it)| it.id == name || it.config_id == name);
         let Some((_, resource)) = named.find(|(id, _)| is_there(*id)) else { continue };
+        if resource.operations.iter().all(|it| it.get(ADDED).is_none()) {
+            continue;
+        }
         let id = &resource.config_id;
         let problem = Problem::new(Severity::Warning, format!("{id} may not run on {node}"))
             .because("its start has succeeded, but its agent has not found it since. It is not started again")

@@ -8,11 +8,10 @@ use crate::cluster::event::What;
 use crate::cluster::plans::action::{expected_code, instance, meta};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::{Cluster, status};
-use crate::completion::{self, NOT_FOUND};
-use crate::orders::{Advice, Outcome, ResultCode, Status};
+use crate::completion::{self, FOUND};
+use crate::orders::{Advice, Outcome, Report, ResultCode, Status};
 
-/// The attribute of a history whose service an added monitor has found.
-const FOUND: &str = "lockstep-found";
+const NOT_FOUND: &str = "its agent has not found it since its start";
 
 impl Cluster {
     /// Nodes may have different versions of an agent, so the advice stays with the node that gave it first. A remote node
@@ -51,9 +50,20 @@ impl Cluster {
             matches!(outcome.status, Status::Done | Status::Timeout) && !outcome.is_unkillable();
         if outcome.has_found_service() {
             self.cib.xml.set_attr(history, FOUND, "true");
-        } else if has_run && self.cib.attr(history, FOUND).is_none() {
+        } else if has_run && self.cib.attr(history, FOUND) != Some("true") {
+            self.cib.xml.set_attr(history, FOUND, "false");
             (outcome.code, outcome.status) = (ResultCode(expected_code(action)), Status::Done);
             NOT_FOUND.clone_into(&mut outcome.reason);
+        }
+    }
+
+    /// Notes that a later run of a monitor has found a service that the first one had missed.
+    pub(super) fn note_late_finding(&mut self, node: &str, report: &Report) {
+        if report.outcome.has_found_service()
+            && let Some(history) = status::resource_history(&self.cib, node, &report.resource)
+            && self.cib.attr(history, FOUND).is_some()
+        {
+            self.cib.xml.set_attr(history, FOUND, "true");
         }
     }
 }

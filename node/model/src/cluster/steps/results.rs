@@ -123,6 +123,7 @@ impl Cluster {
         report.outcome.began_at = self.cib.time;
         status::bump(&mut self.cib.xml, "num_updates");
         if report.repeated {
+            self.note_late_finding(node, &report);
             return self.observe_in_tenure(node, &report, news);
         }
         if self.plans.is_outdated_unfencing(&report) {

@@ -79,6 +79,11 @@ fn a_one_shot_action_runs_once_also_across_a_maintenance_and_a_new_leader() {
     sim.run(20_000);
     assert!(additions(&sim).contains("monitor"));
     assert_eq!(changes(&sim), ["start web"]);
+    let missed = |sim: &Sim| completion::never_found(sim.leading().cluster().cib()).count();
+    assert_eq!(missed(&sim), 1);
+    sim.codes.clear();
+    sim.run(5_000);
+    assert_eq!(missed(&sim), 0);
 }
 
 #[test]
