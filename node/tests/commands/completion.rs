@@ -39,6 +39,6 @@ fn a_bare_resource_gets_its_agents_timeouts_and_monitor_and_a_one_shot_action_ru
 
     cluster.ok("lockstep resource update job --op monitor.enabled=false --wait");
     cluster.omits("lockstep status", "may not run");
-    cluster.omits("lockstep config show", "timeout");
+    cluster.omits("cibadmin --query --scope configuration", "timeout");
     assert_eq!(calls("start job"), 1);
 }
