@@ -289,8 +289,10 @@ fn write_state(path: &Path, content: &str) -> std::io::Result<()> {
 
 fn meta_data(kind: &str) -> String {
     let tasks = ["start", "stop", "monitor", "promote", "demote", "notify", "meta-data"];
-    let tasks: Vec<_> =
-        tasks.iter().map(|task| format!("    <action name=\"{task}\" timeout=\"20s\"/>")).collect();
+    let tasks = tasks.map(|task| {
+        let interval = if task == "monitor" { r#" interval="10s""# } else { "" };
+        format!(r#"    <action name="{task}" timeout="20s"{interval}/>"#)
+    });
     let parameter = |name: &str, text: &str| {
         format!(
             "    <parameter name=\"{name}\" unique=\"0\"><shortdesc lang=\"en\">{text}</shortdesc>\
