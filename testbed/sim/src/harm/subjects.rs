@@ -5,10 +5,11 @@ use lockstep_consensus::random::Random;
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_model::cluster::attributes;
 use lockstep_model::edit::{self, nvpairs::Pairs};
+use lockstep_model::orders::{Advice, AgentName};
 
 use super::story::{Ailment, Trouble};
 use super::switches::Improvements;
-use crate::cib::{Configuration, REDIS, Shape};
+use crate::cib::{Configuration, PROVIDER, REDIS, Shape};
 use crate::mode::{Setup, Size};
 use crate::variants::Variant;
 use crate::world::World;
@@ -21,11 +22,13 @@ pub(super) enum Subject {
     Retirement,
     GivingWay,
     Moves,
+    Completion,
+    Retries,
 }
 
-const SUBJECTS: [Subject; 6] = {
+const SUBJECTS: [Subject; 8] = {
     use Subject::*;
-    [HeadStart, Outlets, UnhealthyNodes, Retirement, GivingWay, Moves]
+    [HeadStart, Outlets, UnhealthyNodes, Retirement, GivingWay, Moves, Completion, Retries]
 };
 
 /// The node with bad health.
@@ -45,6 +48,8 @@ impl Subject {
             Self::Retirement => "retirement",
             Self::GivingWay => "giving way to a replica",
             Self::Moves => "moves without bans",
+            Self::Completion => "added monitors and timeouts",
+            Self::Retries => "retries without a failure timeout",
         }
     }
 
@@ -67,7 +72,7 @@ impl Subject {
                 configuration.double_supplies = true;
                 return;
             }
-            Self::Retirement | Self::Moves => Shape::Group(2),
+            Self::Retirement | Self::Moves | Self::Completion | Self::Retries => Shape::Group(2),
             Self::GivingWay => Shape::Promotable(2),
         };
         if !configuration.resources.iter().any(|resource| self.acts_on(resource.shape)) {
@@ -83,7 +88,9 @@ impl Subject {
     fn acts_on(self, shape: Shape) -> bool {
         match self {
             Self::GivingWay => matches!(shape, Shape::Promotable(2..)),
-            Self::Moves => matches!(shape, Shape::Primitive | Shape::Group(_)),
+            Self::Moves | Self::Completion | Self::Retries => {
+                matches!(shape, Shape::Primitive | Shape::Group(_))
+            }
             _ => matches!(shape, Shape::Group(_)),
         }
     }
@@ -119,8 +126,41 @@ impl Subject {
                     cib.set_attr(stop, "timeout", "60s");
                 }
             }
+            Self::Completion => {
+                let all = cib.descendants(cib.root()).filter(|it| cib.name(*it) == "operations");
+                let of_services = all.filter(|it| {
+                    cib.parent(*it).is_some_and(|it| cib.attr(it, "class") == Some("ocf"))
+                });
+                Vec::from_iter(of_services).into_iter().for_each(|it| cib.remove(it));
+            }
+            Self::Retries => {
+                for option in elements(cib, "name", "failure-timeout") {
+                    cib.remove(option);
+                }
+                edit::defaults::set(cib, "migration-threshold", "");
+                edit::defaults::set(cib, "failure-timeout", if is_off { "0" } else { "" });
+                edit::option::set(cib, "cluster-recheck-interval", "1min");
+            }
             Self::HeadStart | Self::GivingWay | Self::Moves => {}
         }
+    }
+
+    /// What the agents recommend. Agents that recommend nothing are the switch for their completion.
+    pub(super) fn advice(self, improvements: Improvements, world: &World) -> Vec<Advice> {
+        let advice = |kind: &str| Advice {
+            agent: AgentName {
+                class: "ocf".into(),
+                provider: Some(PROVIDER.into()),
+                kind: kind.into(),
+            },
+            interval_ms: Some(10_000),
+            promoted_interval_ms: Some(9_000),
+            timeouts_ms: [("stop".to_owned(), 60_000)].into(),
+            unfences: false,
+        };
+        let is_given = (self, improvements) == (Self::Completion, Improvements::With);
+        let kinds = ["Dummy", world.configuration.stateful_agent];
+        kinds.into_iter().filter(|_| is_given).map(advice).collect()
     }
 
     /// The troubles with which its story begins.
@@ -144,7 +184,14 @@ impl Subject {
                     Trouble::Deletion(resource),
                 ]
             }
-            Self::GivingWay => vec![Trouble::Service(last, Ailment::Dies, None)],
+            Self::Completion if has_power => {
+                vec![Trouble::Service(last, Ailment::StopsSlowly, None), Trouble::Move(resource)]
+            }
+            Self::GivingWay | Self::Completion => vec![Trouble::Service(last, Ailment::Dies, None)],
+            Self::Retries => {
+                let ailments = [Ailment::FailsToStart, Ailment::Dies];
+                ailments.map(|it| Trouble::Service(last.clone(), it, None)).into()
+            }
             Self::Moves => vec![Trouble::Move(resource)],
         }
     }

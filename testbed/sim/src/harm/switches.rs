@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_daemon::host::executor::Input;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
@@ -71,6 +72,9 @@ impl World {
         }
         if let Some(subject) = side.subject {
             subject.switch(side.improvements, &mut cib);
+            for advice in subject.advice(side.improvements, self) {
+                self.executor_takes(0, Input::Advised(advice));
+            }
         }
         self.insist_on(Command::ReplaceConfig { expected: None, cib: cib.to_xml().into_bytes() });
     }
