@@ -146,6 +146,7 @@ pub enum AnyCommand {
         key: u8,
     },
     Preset,
+    Workers(Vec<Name>),
     Rollout {
         step: u8,
         node: Name,
@@ -204,6 +205,7 @@ const _: fn(&Command) = |command| match command {
     | Command::Fence { .. }
     | Command::RemoveNode { .. }
     | Command::Preset
+    | Command::Workers { .. }
     | Command::ForgetFencings { .. }
     | Command::Rollout { .. }
     | Command::Rotation { .. }
@@ -485,6 +487,9 @@ impl AnyCommand {
                 Command::ForgetFencings { node: node.as_ref().map(Name::text) }
             }
             AnyCommand::Preset => Command::Preset,
+            AnyCommand::Workers(nodes) => {
+                Command::Workers { nodes: nodes.iter().map(Name::text).collect() }
+            }
             AnyCommand::Remove { node } => Command::RemoveNode { node: node.text() },
             AnyCommand::Admit { node, key } => {
                 Command::AdmitNode { node: node.text(), key: [*key; 32] }

@@ -137,6 +137,7 @@ fn resolve_with(mut evaluation: Evaluation<'_>) -> (Config, Roster, Option<Reads
     let reads = resolver.evaluation.reads.take();
     let mut resolved = resolver.finish();
     advice.complete(&mut resolved.roster);
+    advice.prefer_controllers(&mut resolved.roster);
 
     options.have_fencing |= resolved.have_fence_device;
     if options.fencing_enabled && !options.have_fencing {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::config::advice::{ACTIONS, ADDED, OPTION, TIMEOUT};
+use lockstep_engine::config::advice::{ACTIONS, ADDED, OPTION, TIMEOUT, WORKER};
 use lockstep_engine::config::{
     Config, Evaluation, OperationContext, Resource, Role, operation, operation_meta, resolve,
 };
@@ -17,13 +17,14 @@ use lockstep_engine::value::{DEFAULT_TIMEOUT_MS, interval, timeout_ms};
 use crate::edit::create::{Cloning, role_name, single_actions};
 use crate::edit::{self, update};
 use crate::known_agents::Fact;
-use crate::metadata::Action;
+use crate::metadata::{Action, Metadata};
 use crate::orders::advice::TIMED;
 use crate::orders::{Advice, AgentName, fence_agents};
 
 const PATH: [&str; 2] = ["status", ADVICE];
 const NOTIFY: &str = "notify";
 const PROVIDES: &str = "provides";
+const UNFENCES: &str = "unfences";
 
 /// The attribute of a history that says whether an added monitor has ever found its service.
 pub(crate) const FOUND: &str = "lockstep-found";
@@ -31,8 +32,11 @@ pub(crate) const FOUND: &str = "lockstep-found";
 /// Advice for more agents than this replaces that of agents which are not in use.
 const MAX_AGENTS: usize = 1_000;
 
-/// The advice in an agent's actions.
-pub fn advice(agent: AgentName, actions: &[Action]) -> Advice {
+/// The advice in an agent's meta-data.
+pub fn advice(agent: AgentName, metadata: &Metadata) -> Advice {
+    let is_device = agent.class == "stonith";
+    // The cluster's options say how long a device may take, and each monitor would log in to it.
+    let actions = if is_device { &[][..] } else { &metadata.actions };
     // Deeper checks need a check level, and are for the operator to add.
     let is_shallow = |it: &&Action| it.depth.as_deref().is_none_or(|depth| depth == "0");
     let monitors = || actions.iter().filter(|it| it.name == "monitor").filter(is_shallow);
@@ -56,6 +60,7 @@ pub fn advice(agent: AgentName, actions: &[Action]) -> Advice {
         interval_ms: interval_for(&[None, Some("Started"), Some("Unpromoted")]),
         promoted_interval_ms: interval_for(&[Some("Promoted"), None]),
         timeouts_ms,
+        unfences: is_device && metadata.unfences(),
     }
 }
 
@@ -77,6 +82,7 @@ pub(crate) fn is_known(cib: &Document, advice: &Advice) -> bool {
         BTreeMap::from_iter(
             times.filter_map(|(name, ms)| Some((name.to_owned(), ms.parse().ok()?))),
         ) == given
+            && unfences(cib, &advice.agent) == advice.unfences
     })
 }
 
@@ -90,10 +96,13 @@ pub fn record(cib: &mut Document, node: &str, advice: &Advice) {
     }
     let new = append(cib, ACTIONS, &advice.agent.to_string());
     cib.set_attr(new, "node", node);
+    if advice.unfences {
+        cib.set_attr(new, UNFENCES, "true");
+    }
     advice.attributes().for_each(|(name, ms)| cib.set_attr(new, &name, &ms.to_string()));
 }
 
-/// Writes the options that well-known agents need to the status section. Their first probes need these already.
+/// Writes the options that agents need to the status section. Those of well-known agents are there before any probe.
 pub fn add_options(cib: &mut Document) {
     let needed = BTreeMap::from_iter(lacking_options(cib));
     if entries(cib, OPTION).map(|(_, agent)| agent).eq(needed.keys()) {
@@ -115,7 +124,7 @@ pub(crate) fn adds_unfencing(cib: &Document) -> bool {
 /// The agents whose resources lack an option, each with that option.
 fn lacking_options(cib: &Document) -> impl Iterator<Item = (String, &'static str)> {
     primitives(cib).filter_map(|(primitive, agent)| {
-        let option = needed_option(&agent)?;
+        let option = needed_option(cib, &agent)?;
         let mut owners = edit::with_parents(cib, primitive).chain(update::template(cib, primitive));
         owners
             .all(|it| edit::meta::get(cib, it, option).is_none())
@@ -123,9 +132,16 @@ fn lacking_options(cib: &Document) -> impl Iterator<Item = (String, &'static str
     })
 }
 
-fn needed_option(agent: &AgentName) -> Option<&'static str> {
+/// Whether an agent has said that a node needs its `on`.
+fn unfences(cib: &Document, agent: &AgentName) -> bool {
+    entry(cib, agent).is_some_and(|entry| cib.attr(entry, UNFENCES).is_some())
+}
+
+fn needed_option(cib: &Document, agent: &AgentName) -> Option<&'static str> {
     match agent.class.as_str() {
-        "stonith" if fence_agents::controls_access(&agent.kind) => Some(PROVIDES),
+        "stonith" if fence_agents::controls_access(&agent.kind) || unfences(cib, agent) => {
+            Some(PROVIDES)
+        }
         "ocf" if Fact::NeedsNotifications.holds_for(&agent.kind) => Some(NOTIFY),
         _ => None,
     }
@@ -140,6 +156,21 @@ pub fn never_found(cib: &Document) -> impl Iterator<Item = (&str, &str)> {
             .filter(is_missed)
             .filter_map(move |it| Some((cib.id(it)?, node)))
     })
+}
+
+/// The nodes without a controller, as the leader has last named them.
+pub(crate) fn workers(cib: &Document) -> BTreeSet<&str> {
+    let all = places::section(cib, &PATH).into_iter().flat_map(|it| cib.children_named(it, WORKER));
+    all.filter_map(|entry| cib.attr(entry, "node")).collect()
+}
+
+pub(crate) fn set_workers(cib: &mut Document, nodes: &BTreeSet<String>) {
+    let section = places::section_or_new(cib, &PATH);
+    places::remove_children(cib, section, WORKER);
+    for node in nodes {
+        let new = cib.append(section, WORKER);
+        cib.set_attr(new, "node", node);
+    }
 }
 
 /// What each resource gets beyond its configuration, in words.

@@ -1,4 +1,4 @@
-//! Completes resources with what a running cluster has learnt about their agents.
+//! Completes resources with what a running cluster has learnt about their agents and its nodes.
 //!
 //! The status section may have an element [`ADVICE`]. Pacemaker never writes one, so its CIBs keep their exact plans.
 //! Whatever the configuration sets takes precedence.
@@ -7,14 +7,16 @@
 //! <lockstep_advice>
 //!   <agent_actions agent="ocf:heartbeat:redis" interval="45000" promoted-interval="20000" stop-timeout="120000"/>
 //!   <agent_option agent="ocf:heartbeat:redis" option="notify"/>
+//!   <worker node="n4"/>
 //! </lockstep_advice>
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::resources::top_below_bundle;
 use super::{Agent, Operation, Resource, Role, Roster, operation};
 use crate::base::id::{ResourceId, Table};
+use crate::base::value::Score;
 use crate::cib::parse::{Document, ElementId};
 use crate::cib::places::{self, ADVICE};
 
@@ -28,12 +30,16 @@ pub const PROMOTED_INTERVAL: &str = "promoted-interval";
 pub const TIMEOUT: &str = "-timeout";
 /// The element with an option that an agent needs: `notify` or `provides`.
 pub const OPTION: &str = "agent_option";
+/// The element for a node without a controller.
+pub const WORKER: &str = "worker";
 /// The meta attribute of a monitor that the configuration does not have.
 pub const ADDED: &str = "lockstep-added";
 
-/// What is known about each agent.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Advice(BTreeMap<Agent, OfAgent>);
+pub(crate) struct Advice {
+    agents: BTreeMap<Agent, OfAgent>,
+    workers: BTreeSet<String>,
+}
 
 #[derive(Clone, Debug, Default)]
 struct OfAgent {
@@ -60,24 +66,43 @@ impl Advice {
                 _ => {}
             }
         }
-        Self(all)
+        let workers = section.into_iter().flat_map(|it| document.children_named(it, WORKER));
+        let workers =
+            workers.filter_map(|it| document.attr(it, "node")).map(str::to_owned).collect();
+        Self { agents: all, workers }
     }
 
     /// Whether a device unfences although its options do not say so.
     pub(super) fn has_unfencing(&self) -> bool {
-        self.0.values().any(|known| known.unfences)
+        self.agents.values().any(|known| known.unfences)
     }
 
     /// The recommended timeout of an action, in milliseconds.
     pub(super) fn timeout_ms(&self, agent: Option<&Agent>, action: &str) -> Option<u32> {
-        self.0.get(agent?)?.times_ms.get(&format!("{action}{TIMEOUT}")).copied()
+        self.agents.get(agent?)?.times_ms.get(&format!("{action}{TIMEOUT}")).copied()
+    }
+
+    /// Gives fence devices the least preference for nodes with controllers. A worker would learn their passwords.
+    pub(super) fn prefer_controllers(&self, Roster { nodes, resources, .. }: &mut Roster) {
+        if self.workers.is_empty() {
+            return;
+        }
+        for device in resources.iter_mut().filter(|it| it.fence_device && it.parent.is_none()) {
+            device.allowed.update(|node, entry| {
+                if !self.workers.contains(&nodes[node].name) {
+                    entry.score = entry.score + Score::new(1);
+                }
+            });
+        }
     }
 
     /// Adds the monitors and options that the resources lack.
     pub(super) fn complete(&self, roster: &mut Roster) {
         let resources = &mut roster.resources;
         for id in resources.ids() {
-            let Some(known) = resources[id].agent().and_then(|it| self.0.get(it)) else { continue };
+            let Some(known) = resources[id].agent().and_then(|it| self.agents.get(it)) else {
+                continue;
+            };
             let top = top_below_bundle(resources, id);
             let is_promotable = resources[top].promotable;
             if known.notifies && is_promotable && !resources[id].meta_text.contains_key("notify") {

@@ -51,6 +51,7 @@ impl Rights {
             | Command::Plan { .. }
             | Command::Overtake { .. }
             | Command::Preset
+            | Command::Workers { .. }
             | Command::ReleaseAttribute { .. }
             | Command::RemoveNode { .. }
             | Command::Rename { .. }

@@ -3,7 +3,7 @@
 //! Every change is one [`Entry`] of the Raft log: a [`Command`] with the time of its proposal. The
 //! state machine uses no other clock.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
@@ -224,6 +224,8 @@ pub enum Command {
         /// The processes of the executors whose agents have found the services under the new names, by node.
         tried: BTreeMap<String, u64>,
     },
+    /// These are the members without a controller. Only the leader knows which nodes vote.
+    Workers { nodes: BTreeSet<String> },
 }
 
 /// A step of a [rotation](super::rotation).

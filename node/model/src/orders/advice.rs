@@ -34,6 +34,8 @@ pub struct Advice {
     pub promoted_interval_ms: Option<u32>,
     /// By action. Only those that are longer than the default, because a shorter one could fail what works.
     pub timeouts_ms: BTreeMap<String, u32>,
+    /// Whether it is a fence agent whose `on` a node needs before it may run anything.
+    pub unfences: bool,
 }
 
 impl Advice {

@@ -370,7 +370,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a service without a configured monitor is recovered",
         harm: "a job that ends by itself after the monitor has found it runs again",
         switch: "a monitor with `enabled=false`",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "the agent's timeouts",
@@ -379,7 +379,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a slow stop gets no healthy node fenced",
         harm: "an action that hangs is given up later",
         switch: "a `timeout`",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "added options",
@@ -397,7 +397,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a service whose start has failed everywhere comes back in a cluster from Pacemaker, too",
         harm: "if an attempt fails and so does its stop, the node is fenced",
         switch: "`failure-timeout=0`",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "rights at the socket",
@@ -414,6 +414,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         source: "node/model/src/controller/dispatch/secrets.rs",
         benefit: "a worker learns no password from probes, checks and fencings that a controller can do",
         harm: "a device that only workers reach fails once on each controller first",
+        switch: "a location constraint",
+        is_compared: false,
+    },
+    Improvement {
+        name: "devices on controllers",
+        page: "operate/security.md#machines-without-a-controller",
+        source: "engine/src/plan/config/advice.rs",
+        benefit: "a worker does not learn the password of a fence device",
+        harm: "the controllers run all monitors of devices",
         switch: "a location constraint",
         is_compared: false,
     },

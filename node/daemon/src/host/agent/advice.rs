@@ -9,7 +9,7 @@ use lockstep_model::orders::{Advice, AgentName};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
-use super::{Agents, BUNDLED_PROVIDER};
+use super::Agents;
 
 /// Meta-data is not waited for longer, because the result of a probe waits, too.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -19,12 +19,9 @@ const PATIENCE: Duration = Duration::from_secs(5);
 pub(super) struct Known(Arc<Mutex<BTreeMap<AgentName, Arc<OnceCell<Advice>>>>>);
 
 impl Agents {
-    /// Asks an agent until it has answered once. Fence agents recommend nothing, and the bundled ones run no service.
+    /// Asks an agent until it has answered once. A stand-in has no advice.
     pub async fn advice(&self, agent: &AgentName) -> Option<Advice> {
-        if agent.class == "stonith"
-            || agent.provider.as_deref() == Some(BUNDLED_PROVIDER)
-            || self.is_played(agent)
-        {
+        if self.is_played(agent) {
             return None;
         }
         let known = {
@@ -33,7 +30,7 @@ impl Agents {
         };
         let ask = || async {
             let answer = self.metadata(agent).await;
-            answer.map(|(_, metadata)| completion::advice(agent.clone(), &metadata.actions))
+            answer.map(|(_, metadata)| completion::advice(agent.clone(), &metadata))
         };
         timeout(PATIENCE, known.get_or_try_init(ask)).await.ok()?.ok().cloned()
     }

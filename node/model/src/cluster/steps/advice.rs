@@ -1,5 +1,7 @@
 //! Takes in what agents recommend, and keeps the monitors that the cluster adds from restarting one-shot actions.
 
+use std::collections::BTreeSet;
+
 use lockstep_engine::config::advice::ADDED;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::time::Timestamp;
@@ -20,6 +22,7 @@ impl Cluster {
         let rank =
             |node: &str| (status::node_id(&self.cib, node).is_some(), !self.nodes.is_remote(node));
         match completion::adviser(&self.cib, &advice.agent) {
+            _ if advice.unfences && self.nodes.is_remote(node) => return,
             Some(adviser) if adviser != node && rank(adviser) >= rank(node) => return,
             Some(adviser) if adviser == node && completion::is_known(&self.cib, advice) => return,
             _ => status::bump(&mut self.cib.xml, "num_updates"),
@@ -27,9 +30,16 @@ impl Cluster {
         let now = Timestamp::utc(self.cib.time);
         let before = guarded(|| completion::additions(&self.cib, now));
         completion::record(&mut self.cib.xml, node, advice);
+        completion::add_options(&mut self.cib.xml);
         if guarded(|| completion::additions(&self.cib, now)) != before {
             self.interrupt(&format!("{} recommends operations", advice.agent), news);
         }
+    }
+
+    /// A plan follows, so this asks for none.
+    pub(super) fn name_workers(&mut self, nodes: &BTreeSet<String>) {
+        completion::set_workers(&mut self.cib.xml, nodes);
+        status::bump(&mut self.cib.xml, "num_updates");
     }
 
     /// Turns the first result of an added monitor into a success, unless such a monitor has ever found the service there.

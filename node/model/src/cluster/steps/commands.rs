@@ -84,6 +84,10 @@ impl Cluster {
             Command::Rollout { version, step } => self.step_rollout(version, step, news),
             Command::Rotation { step } => self.step_rotation(step),
             Command::Preset => self.preset(),
+            Command::Workers { nodes } => {
+                self.name_workers(&nodes);
+                Ok(())
+            }
             Command::Disable { resource } => self.disable(&resource, news),
             Command::NodeLost { node, incarnation, clean } => {
                 self.lose(&node, incarnation, clean, news)

@@ -25,10 +25,7 @@ fn advice(stop: &str) -> Advice {
         r#"<resource-agent><actions><action name="start" timeout="5s"/><action name="stop" timeout="{stop}"/>
         <action name="monitor" interval="1s" depth="10"/><action name="monitor" interval="2s"/></actions></resource-agent>"#
     );
-    completion::advice(
-        "ocf:x:y".parse().unwrap(),
-        &Metadata::parse(xml.as_bytes()).unwrap().actions,
-    )
+    completion::advice("ocf:x:y".parse().unwrap(), &Metadata::parse(xml.as_bytes()).unwrap())
 }
 
 fn serving(cib: &str) -> Sim {
@@ -145,6 +142,25 @@ fn the_former_agent_has_its_own_time_to_stop() {
     }
     let stop = sim.find_agent(|_, it| it.task == "stop").unwrap().2;
     assert_eq!((&*stop.agent.kind, stop.timeout_ms), ("y", 120_000));
+}
+
+#[test]
+fn an_own_device_unfences_if_its_agent_asks_for_that() {
+    let device = r#"<primitive id="san" class="stonith" type="fence_own"/>"#;
+    for (automatic, expected) in [("1", "provides=unfencing"), ("0", "")] {
+        let mut sim = serving(&CIB.replace("RESOURCES", device));
+        let xml = format!(
+            r#"<resource-agent><actions><action name="on" automatic="{automatic}"/>
+            <action name="monitor" interval="1s"/></actions></resource-agent>"#
+        );
+        let metadata = Metadata::parse(xml.as_bytes()).unwrap();
+        sim.step_node(
+            "n1",
+            Input::Advised(completion::advice("fence_own".parse().unwrap(), &metadata)),
+        );
+        sim.run(1_000);
+        assert_eq!(additions(&sim), expected);
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Decides when the next plan is made.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_base::moment::Moment;
 use serde::{Deserialize, Serialize};
@@ -10,6 +10,7 @@ use crate::cluster::command::{Command, Running};
 use crate::cluster::life::Phase;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, NodeRecord, status};
+use crate::completion;
 use crate::controller::open_orders::Span;
 use crate::controller::{Controller, Effect, Peer, propose};
 use crate::orders::OrderKey;
@@ -97,8 +98,18 @@ impl Controller {
             }
             leading.proposed_plan =
                 Some(if overtakes { Proposed::Overtaking } else { Proposed::AfterAll });
+            out.extend(self.news_of_workers().map(|news| propose(now, news)));
             out.push(propose(now, command));
         }
+    }
+
+    /// The command that names the workers, if the log has others. The engine keeps fence devices off them.
+    fn news_of_workers(&self) -> Option<Command> {
+        let is_worker =
+            |node: &&String| !self.voting_nodes.contains(*node) && !self.cluster.is_remote(node);
+        let nodes = BTreeSet::from_iter(self.cluster.nodes().keys().filter(is_worker).cloned());
+        let is_known = completion::workers(self.cluster.cib()).into_iter().eq(&nodes);
+        (!is_known && !self.voting_nodes.is_empty()).then_some(Command::Workers { nodes })
     }
 
     /// Whether a lost node that nothing will fence is about to join. A plan without it would start its services a second

@@ -45,6 +45,16 @@ fn a_worker_probes_without_secrets_and_leaves_fencing_to_controllers() {
 }
 
 #[test]
+fn a_device_without_a_home_runs_on_a_controller() {
+    let mut sim = cluster("elsewhere");
+    assert_eq!(runs_on(&sim, "power"), ["n2"]);
+    sim.set_attribute(1, "standby", "on");
+    sim.run(3_000);
+    assert_eq!(runs_on(&sim, "power"), ["n3"]);
+    assert!(!knows_a_secret(&sim, "n1"));
+}
+
+#[test]
 fn a_device_that_was_put_on_a_worker_keeps_running_through_a_probe() {
     let mut sim = cluster("n1");
     assert!(knows_a_secret(&sim, "n1"));

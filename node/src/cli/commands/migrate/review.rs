@@ -86,12 +86,12 @@ pub(super) fn look_at(cib: &Document, force: bool) -> Outcome {
 fn additions(cib: &Document) -> BTreeMap<String, Vec<String>> {
     let used = view::resources(cib).into_iter().filter_map(|it| it.agent.parse::<AgentName>().ok());
     let mut completed = cib.clone();
-    completion::add_options(&mut completed);
-    for agent in BTreeSet::from_iter(used.filter(|it| it.class != DEVICES)) {
+    for agent in BTreeSet::from_iter(used) {
         if let Ok(metadata) = agents::described(&agent) {
-            completion::record(&mut completed, "", &completion::advice(agent, &metadata.actions));
+            completion::record(&mut completed, "", &completion::advice(agent, &metadata));
         }
     }
+    completion::add_options(&mut completed);
     completion::additions(&completed, Live::now())
 }
 
