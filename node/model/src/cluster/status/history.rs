@@ -187,11 +187,12 @@ pub fn forget_resource(cib: &mut Document, node: &str, resource: &str) {
 /// Deletes the entries of a resource's history, but keeps the mark that it may be running there.
 pub(in crate::cluster) fn leave_trace(cib: &mut Document, history: ElementId) {
     let known: Vec<_> = entries(cib, history).map(|entry| entry.element).collect();
+    // A cleanup only ends with a later result, and so outlasts a restart of the executor.
+    if let Some(name) = cib.find_name(CLEANED_UP).filter(|_| !known.is_empty()) {
+        cib.remove_attr(history, name);
+    }
     for entry in known {
         cib.remove(entry);
-    }
-    if let Some(name) = cib.find_name(CLEANED_UP) {
-        cib.remove_attr(history, name);
     }
 }
 

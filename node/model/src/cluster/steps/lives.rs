@@ -100,6 +100,12 @@ impl Cluster {
         self.reset_tickets_of(node);
         self.migrations.forget_strays(node);
         self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news);
+        // The marks of an operator's cleanups go with the histories.
+        for (_, resource, _) in self.cib.marked_resources(|on, _| on == node) {
+            if !services.contains_key(&resource) {
+                self.drop_suspicion(node, &resource);
+            }
+        }
         let locks = locks_on(&self.cib, node);
         let mut kept = Vec::from_iter(self.nodes.remote_names().cloned());
         kept.retain(|connection| self.nodes.connects_into(connection, services));
