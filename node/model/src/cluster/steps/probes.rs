@@ -80,7 +80,10 @@ impl Cluster {
     /// For a mark that no probe will follow: forgets the resource if only a failed probe has spoken of it, and an operator has
     /// cleaned that up. A stop would fail for the same reason, and have the node fenced. Returns whether it is forgotten.
     pub(super) fn drop_suspicion(&mut self, node: &str, resource: &str) -> bool {
-        let is_dropped = self.claims.ledger.is_only_suspected(resource, node)
+        // The suspicion itself may have ended already, with its executor's greeting or with an earlier cleanup.
+        let ledger = &self.claims.ledger;
+        let is_dropped = (ledger.get(resource, node).is_none()
+            || ledger.is_only_suspected(resource, node))
             && status::is_cleaned_up(&self.cib, node, resource);
         if is_dropped {
             status::forget_resource(&mut self.cib.xml, node, resource);
