@@ -255,6 +255,10 @@ impl Fence {
                 return Outcome { reason, ..Outcome::new(ResultCode::OK, Status::Done, "") };
             }
         }
+        // The node may return without a fencing, and would then run on one supply.
+        for on in owed {
+            failures.extend(self.restore(on, &run).await);
+        }
         let reason = failures.join("; ");
         Outcome::new(last.code, last.status, reason).with_output(last.output.as_bytes())
     }

@@ -524,6 +524,22 @@ async fn the_outlet_of_a_failed_level_is_switched_on_after_the_fencing_or_report
 }
 
 #[tokio::test]
+async fn a_failed_fencing_leaves_no_outlet_off() {
+    let (first, second) = (("pcmk_host_map", "n2:1"), ("pcmk_host_map", "n2:2"));
+    let shed = Shed::new("on off reboot", "plug");
+    shed.put("stuck", "2\n");
+    let fencing = level(&[
+        ("fence_a", "off", first, true),
+        ("fence_b", "off", second, true),
+        ("fence_a", "on", first, false),
+        ("fence_b", "on", second, false),
+    ]);
+    assert_ne!(shed.agents.fence(fencing, quiet()).await.code, ResultCode::OK);
+    let last = shed.calls().pop().unwrap();
+    assert!(last.contains("action=on") && last.contains("plug=1"), "{last}");
+}
+
+#[tokio::test]
 async fn a_reboot_reports_the_failure_of_an_on_that_it_has_waited_for() {
     let shed = Shed::new("on off reboot", "disable_timeout");
     shed.put("on", "no\nno\nno\nno\n");
