@@ -199,7 +199,7 @@ impl Outcome {
     }
 
     /// Whether a monitor has seen its service, sound or failed. An error leaves that open.
-    pub(crate) fn has_found_service(&self) -> bool {
+    pub fn has_found_service(&self) -> bool {
         self.status == Status::Done
             && (self.is_running() || self.code == ResultCode::FAILED_PROMOTED)
     }

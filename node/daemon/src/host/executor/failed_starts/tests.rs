@@ -2,8 +2,6 @@
 
 use std::sync::mpsc;
 
-use lockstep_model::orders::Status;
-
 use super::*;
 use crate::host::agent::tests::{install, operation, site};
 use crate::host::agent::{Agents, Run};
@@ -122,5 +120,35 @@ async fn a_stop_ends_the_workers_that_an_agent_abandons_after_a_crash() {
         assert_eq!(overlook(folder.path(), "stop", 60_000).await, ResultCode::OK);
         assert_eq!(worker.has_ended(), is_ended, "{kind}, {interval_ms}");
         worker.kill();
+    }
+}
+
+#[tokio::test]
+async fn a_stop_without_the_software_only_succeeds_right_after_such_a_start() {
+    let answer = |code| Outcome::new(ResultCode(code), Status::Done, "");
+    for (earlier, expected) in [
+        (&[("start", 5)][..], 0),
+        (&[("start", 1)], 5),
+        (&[("promote", 5)], 5),
+        (&[("start", 5), ("start", 0)], 5),
+        (&[("start", 5), ("start", 1)], 5),
+        (&[("start", 5), ("monitor", 0)], 5),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let (folder, daemon) = (
+            folder.path(),
+            run(folder.path(), "start", &format!("setsid -f sh -c '{DAEMON}'")).await,
+        );
+        for (task, code) in earlier {
+            open(folder).ended(&operation(task, &[]), "3:7", daemon.0, &answer(*code));
+        }
+        let call = Box::pin(std::future::ready(answer(5)));
+        assert_eq!(
+            open(folder).attend(operation("stop", &[]), call).await.code.0,
+            expected,
+            "{earlier:?}"
+        );
+        assert_eq!(daemon.1.has_ended(), expected == 0);
+        daemon.1.kill();
     }
 }
