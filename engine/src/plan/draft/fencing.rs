@@ -9,7 +9,7 @@ use crate::base::value;
 use crate::plan::config::{FenceAction, NodeKind, Requires};
 use crate::plan::state::{self, State, topology};
 use crate::plan::task::{
-    ActionRequest, Cause, Effects, FenceDetail, FenceRequest, Key, Need, Reason, rules,
+    ActionRequest, Cause, Effects, FenceDetail, FenceRequest, Key, Need, Reason, Task, rules,
 };
 use crate::plan::world::World;
 use crate::plan::world::parameters::{self, ChangedDevice};
@@ -263,7 +263,10 @@ pub(crate) fn order_after_unfencing(
     }
     let unfence = offer_unfencing(world, draft, node);
     let cause = Cause::Rule(rules::UNFENCING);
-    link(draft, unfence, action, effects, cause);
+    // One node's failed unfencing would otherwise hold up its probes, and with them all starts.
+    if !(world.config.options.unfences_in_place && draft.actions[action].task == Task::Monitor) {
+        link(draft, unfence, action, effects, cause);
+    }
     if !is_unfenced(world, node) && world.config.options.unfencing && usable(draft, node) {
         let task = draft.actions[action].task.name();
         let reason = format!("required by {} {task}", world.state.resources[resource].id);

@@ -210,3 +210,20 @@ fn a_known_storage_device_unfences_each_node_and_restarts_nothing() {
     };
     assert_eq!([of("n1"), of("n2"), of("n3")], [&["on"][..], &["on"], &["on", "reboot", "on"]]);
 }
+
+#[test]
+fn no_probe_waits_for_an_unfencing_that_the_configuration_does_not_ask_for() {
+    let device = r#"<primitive id="san" class="stonith" type="fence_scsi"/>"#;
+    let mut sim = Sim::with(vec![Arc::new(Engine) as Arc<dyn Policy>; 3]);
+    sim.elect(0);
+    sim.configure_as(&CIB.replace("false", "true").replace("RESOURCES", &format!("{device}{WEB}")));
+    sim.upgrade();
+    for node in ["n1", "n2", "n3"] {
+        sim.boot(node, 1);
+    }
+    sim.pass_time(1_000);
+    while sim.play_one_but("n3") {
+        sim.pass_time(1_000);
+    }
+    assert!(sim.fencing_of("n3").is_some() && sim.operations(2).contains(&"probe web".to_owned()));
+}
