@@ -41,4 +41,8 @@ fn a_bare_resource_gets_its_agents_timeouts_and_monitor_and_a_one_shot_action_ru
     cluster.omits("lockstep status", "may not run");
     cluster.omits("cibadmin --query --scope configuration", "timeout");
     assert_eq!(calls("start job"), 1);
+
+    cluster.ok(&format!("sed -i s/2min/3min/ {}", file("Bare").display()));
+    cluster.ok("lockstep resource refresh db --wait && lockstep resource disable db --wait");
+    assert_eq!(calls("stop db 180000"), 1);
 }

@@ -71,7 +71,7 @@ pub(super) fn is_compared(operation: &Operation, outcome: &Outcome) -> bool {
 pub(super) struct Reloads(Mutex<BTreeMap<PathBuf, (Version, Reload)>>);
 
 /// When a file was last changed, in seconds and nanoseconds.
-type Version = (i64, i64);
+pub(super) type Version = (i64, i64);
 
 impl Reloads {
     /// The ability of an agent; `asked` is the call that prints its meta-data.
@@ -104,7 +104,7 @@ impl Reloads {
     }
 }
 
-fn version(file: &Path) -> Option<Version> {
+pub(super) fn version(file: &Path) -> Option<Version> {
     let metadata = std::fs::metadata(file).ok()?;
     Some((metadata.mtime(), metadata.mtime_nsec()))
 }
