@@ -129,6 +129,8 @@ pub(super) struct World {
     pub(super) conditions: Option<Conditions>,
     pub(super) hostile: Option<Hostile>,
     pub(super) lacking: Lacking,
+    /// Whether the entries that name the workers are lost. Only scripts ask for that, whose faults need exact times.
+    pub(super) has_unnamed_workers: bool,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The log indexes and machines of the services that have left the cluster.
@@ -217,6 +219,7 @@ impl World {
         let machines = outline.machines(&mut random.fork(), twins);
         let mut configuration = outline.configuration(&mut random, &machines);
         let probes_set_scores = outline.probes_set_scores();
+        let has_unnamed_workers = outline.choices.feature("unnamed_workers", false);
         configuration.shared_disks = shared_disks.as_ref().map(SharedDisks::paths);
         let is_aimed = setup.faults == Faults::Aimed;
         let ambushes = is_aimed.then(|| Ambushes::new(seed, &mut configuration));
@@ -236,6 +239,7 @@ impl World {
             conditions: None,
             hostile: None,
             lacking: Lacking::default(),
+            has_unnamed_workers,
             next_number: 1,
             runs: BTreeMap::new(),
             releases: BTreeSet::new(),

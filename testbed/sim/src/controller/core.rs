@@ -2,6 +2,7 @@
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_daemon::host::fabric::FromController;
+use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::{Effect, Input, Joined};
 use lockstep_model::orders::{ConnectionId, FENCE, FromExecutor, ToExecutor, Work};
@@ -118,6 +119,9 @@ impl World {
     pub(super) fn carry_out(&mut self, machine: MachineId, effect: Effect) {
         self.check_unharmed(machine, &effect);
         match effect {
+            Effect::Propose(entry)
+                if matches!(entry.command, Command::Workers { .. }) && self.has_unnamed_workers => {
+            }
             Effect::Propose(entry) => {
                 self.check_proposal(machine, &entry.command);
                 self.propose(machine, entry);
