@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use lockstep_engine::graph::GraphAction;
 use lockstep_engine::time::Timestamp;
 
+use crate::cluster::plans::action::{is_probe, is_unfencing};
 use crate::cluster::plans::policy::Policy;
 use crate::completion;
 use crate::controller::testing::Sim;
@@ -221,9 +223,11 @@ fn no_probe_waits_for_an_unfencing_that_the_configuration_does_not_ask_for() {
     for node in ["n1", "n2", "n3"] {
         sim.boot(node, 1);
     }
-    sim.pass_time(1_000);
-    while sim.play_one_but("n3") {
-        sim.pass_time(1_000);
-    }
-    assert!(sim.fencing_of("n3").is_some() && sim.operations(2).contains(&"probe web".to_owned()));
+    let all = &sim.leading().cluster().transition().unwrap().graph.synapses;
+    let waits_for_unfencing = |is_meant: fn(&GraphAction) -> bool| {
+        let mut inputs = all.iter().filter(|it| is_meant(&it.action)).flat_map(|it| &it.inputs);
+        inputs.any(|at| is_unfencing(&all[*at as usize].action))
+    };
+    assert!(all.iter().any(|it| is_probe(&it.action)) && !waits_for_unfencing(is_probe));
+    assert!(waits_for_unfencing(|it| it.task == "start"));
 }
