@@ -112,7 +112,7 @@ pub enum Bug {
     PreviewIgnoresActions,
     /// Controllers with old disks believe that a node has stayed away.
     TrustOldLog,
-    /// A cleanup does not take "not installed" for the absence of a service.
+    /// The history does not take "not installed" for the absence of a service.
     DoubtAbsence,
 }
 
@@ -261,11 +261,7 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "trust-old-log",
         "controllers with old disks believe that a node has stayed away",
     ),
-    (
-        Bug::DoubtAbsence,
-        "doubt-absence",
-        "after a cleanup, a service that is not installed may run",
-    ),
+    (Bug::DoubtAbsence, "doubt-absence", "a service that is not installed may run"),
 ];
 
 impl Bug {

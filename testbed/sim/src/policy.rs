@@ -98,7 +98,7 @@ impl<P: Policy> Policy for Sharing<P> {
     fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
         self.own.record(cib, action, result);
         if self.bug == Some(Bug::DoubtAbsence) {
-            hide_absences_from_cleanups(cib);
+            doubt_absences(cib);
         }
     }
 
@@ -136,13 +136,12 @@ impl<P: Policy> Policy for Sharing<P> {
     }
 }
 
-/// Pads the status of each "not installed". The engine still reads that number, and a cleanup does not. So the two
-/// disagree about what is absent, as they did in version 0.1.
-fn hide_absences_from_cleanups(cib: &mut Document) {
+/// Turns each "not installed" into an error, after which the service may run. A cleanup of version 0.1 read it so.
+fn doubt_absences(cib: &mut Document) {
     let is_absence = |entry: &_| cib.attr(*entry, "rc-code") == Some("5");
     for entry in Vec::from_iter(cib.descendants(cib.root()).filter(is_absence)) {
-        let status = format!(" {}", cib.attr(entry, "op-status").unwrap_or_default().trim());
-        cib.set_attr(entry, "op-status", &status);
+        cib.set_attr(entry, "rc-code", "1");
+        cib.set_attr(entry, "op-status", "0");
     }
 }
 

@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     #[cfg_attr(debug_assertions, ignore = "needs `--profile ci`")]
-    fn a_cleanup_that_doubts_an_absent_service_is_found() {
+    fn a_doubt_about_an_absent_service_is_found() {
         let is_found = |seed| {
             let sound = Simulation::new(seed, Mode::Lacking);
             assert_clean(&sound.run());
