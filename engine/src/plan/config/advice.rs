@@ -90,7 +90,7 @@ impl Advice {
         for device in resources.iter_mut().filter(|it| it.fence_device && it.parent.is_none()) {
             device.allowed.update(|node, entry| {
                 if !self.workers.contains(&nodes[node].name) {
-                    entry.score = entry.score + Score::new(1);
+                    entry.score += Score::new(1);
                 }
             });
         }
