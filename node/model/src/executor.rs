@@ -21,6 +21,7 @@ mod advice;
 mod holdings;
 mod invariants;
 mod looks;
+mod missing;
 mod notifications;
 mod preemption;
 mod record;

@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::missing::MissingSoftware;
 use crate::orders::{
     AgentName, FENCE, MAY_ADOPT, MAY_FALL_BACK, Operation, Order, OrderKey, Outcome, RELEASED,
     REMAINS, Remains, Report, ResultCode, SENT_AS, SENT_FROM, Status, Work, is_own_parameter,
@@ -32,8 +33,7 @@ pub(super) struct Holdings {
     unseen: BTreeSet<String>,
     /// Those of them that were started before the machine's latest boot.
     before_boot: BTreeSet<String>,
-    /// Resources whose latest order was a start that found no agent.
-    never_started: BTreeSet<String>,
+    pub(super) missing: MissingSoftware,
 }
 
 /// The agent that gets an operation.
@@ -108,13 +108,6 @@ impl Holdings {
         !self.holds(resource) && self.absent.contains_key(resource)
     }
 
-    /// Whether an operation is the stop after a start without an agent. It would fail, too, and have the node fenced.
-    pub(super) fn has_nothing_to_stop(&self, operation: &Operation) -> bool {
-        operation.task == "stop"
-            && self.never_started.contains(&operation.resource)
-            && !self.holds(&operation.resource)
-    }
-
     /// The sequence number of the report since which a resource is held.
     pub(super) fn since(&self, resource: &str) -> Option<u64> {
         self.held.get(resource).map(|holding| holding.report.sequence)
@@ -128,6 +121,7 @@ impl Holdings {
         let Some(Remains { agent, mut parameters, .. }) = Remains::sent_for(operation) else {
             return;
         };
+        self.missing.forget(&operation.resource);
         parameters.retain(|(name, _)| is_own_parameter(name));
         if let Some(Holding { order, report, .. }) = self.held.get_mut(&operation.resource) {
             if let Work::Operate(held) = &mut order.work
@@ -173,11 +167,7 @@ impl Holdings {
         if order.key.is_planned() {
             self.unseen.remove(resource);
         }
-        if operation.task == "start" && report.outcome.status.lacks_agent() {
-            self.never_started.insert(resource.to_owned());
-        } else if operation.task != "notify" {
-            self.never_started.remove(resource);
-        }
+        self.missing.note(order.key, operation, &report.outcome, self.holds(resource));
         let Some(holds) = after(operation, &report.outcome) else {
             return;
         };
@@ -287,6 +277,14 @@ impl Holdings {
     /// The result of an order as the cluster has to see it. The engine takes a service for stopped whose probe has
     /// [overlooked](Self::is_overlooked) it.
     pub(super) fn judge(&self, order: &Order, outcome: Outcome) -> Outcome {
+        if matches!(&order.work, Work::Operate(it) if self.missing.excuses(it, &outcome)) {
+            return Outcome {
+                code: ResultCode::OK,
+                status: Status::Done,
+                reason: String::new(),
+                ..outcome
+            };
+        }
         let is_probe =
             matches!(&order.work, Work::Operate(it) if it.task == "monitor" && it.interval_ms == 0);
         if !is_probe || !self.is_overlooked(order.work.resource(), &outcome) {
@@ -405,6 +403,7 @@ impl Holdings {
     /// Forgets the resources that have not run here for [`ABSENCE_KEPT`] plans.
     pub(super) fn forget_absent(&mut self, newest_plan: u64) {
         self.absent.retain(|_, last| newest_plan.saturating_sub(last.latest_plan) <= ABSENCE_KEPT);
+        self.missing.forget_before(newest_plan.saturating_sub(ABSENCE_KEPT));
     }
 
     /// Takes over from an earlier executor.

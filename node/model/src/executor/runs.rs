@@ -129,7 +129,7 @@ impl Executor {
         };
         match &order.work {
             Work::Operate(_) if order.new_name().is_some() => Turn::Finish(done()),
-            Work::Operate(operation) if self.holdings.has_nothing_to_stop(operation) => {
+            Work::Operate(operation) if self.holdings.missing.has_nothing_to_stop(operation) => {
                 Turn::Finish(done())
             }
             Work::Operate(operation) => {

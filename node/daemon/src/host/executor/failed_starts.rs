@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lockstep_base::process::Process;
 use lockstep_model::known_agents::Fact;
-use lockstep_model::orders::{MAY_CLEAR, Operation, Outcome, ResultCode, Status};
+use lockstep_model::orders::{MAY_CLEAR, Operation, Outcome, ResultCode};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -41,21 +41,12 @@ struct Failed {
     /// The start has succeeded, and only counts once a monitor misses its daemon.
     #[serde(default)]
     is_dormant: bool,
-    /// The start has said "not installed", and nothing has launched or found the service since.
-    #[serde(default)]
-    lacks_software: bool,
 }
 
 impl Failed {
     fn new(operation: &Operation, order: &str, agent: Process) -> Self {
         let (resource, order) = (operation.resource.clone(), order.to_owned());
-        Self {
-            resource,
-            order,
-            agent: (agent.id, agent.started),
-            is_dormant: false,
-            lacks_software: false,
-        }
+        Self { resource, order, agent: (agent.id, agent.started), is_dormant: false }
     }
 }
 
@@ -75,15 +66,8 @@ impl FailedStarts {
 
     /// Takes note of an operation that has ended, if the agent's stop may overlook its processes.
     pub(super) fn ended(&self, operation: &Operation, order: &str, agent: Process, end: &Outcome) {
-        if end.has_found_service() {
-            self.doubt_lack(&operation.resource);
-        }
         if !end.is_running() {
-            let lacks_software = operation.task == "start" && end.code == ResultCode::NOT_INSTALLED;
-            self.insert(
-                operation,
-                Failed { lacks_software, ..Failed::new(operation, order, agent) },
-            );
+            self.note(operation, order, agent);
         }
         if !Fact::AbandonsWorkers.holds_for(&operation.agent.kind) || agent.started == 0 {
             return;
@@ -105,28 +89,9 @@ impl FailedStarts {
 
     /// Takes note of an operation that has failed, or whose result is unknown.
     pub(super) fn note(&self, operation: &Operation, order: &str, agent: Process) {
-        self.insert(operation, Failed::new(operation, order, agent));
-    }
-
-    fn insert(&self, operation: &Operation, failed: Failed) {
-        if operation.may_launch() {
-            self.doubt_lack(&operation.resource);
-            if failed.agent.1 != 0 {
-                self.failed.change(|all| all.insert(failed));
-            }
+        if operation.may_launch() && agent.started != 0 {
+            self.failed.change(|all| all.insert(Failed::new(operation, order, agent)));
         }
-    }
-
-    fn lacks_software(&self, resource: &str) -> bool {
-        self.failed.change(|all| all.iter().any(|it| it.lacks_software && it.resource == resource))
-    }
-
-    fn doubt_lack(&self, resource: &str) {
-        self.failed.change(|all| {
-            let lacking =
-                all.extract_if(.., |it| it.lacks_software && it.resource == resource).next();
-            all.extend(lacking.map(|it| Failed { lacks_software: false, ..it }));
-        });
     }
 
     /// Carries out an operation. A stop or a probe cannot call the service absent while its failed start has processes.
@@ -136,11 +101,9 @@ impl FailedStarts {
         let time = Duration::from_millis(operation.timeout_ms).saturating_sub(began.elapsed());
         let (resource, time) = (&operation.resource, time.max(LEAST_TIME));
         let failure = match (operation.task.as_str(), outcome.code.effective()) {
-            ("stop", ResultCode::OK) => self.clear(resource, time).await.err(),
-            // The agent has started nothing, and cannot stop anything either. Its node would be fenced for that.
-            ("stop", ResultCode::NOT_INSTALLED) if self.lacks_software(resource) => {
-                let stopped = Outcome::new(ResultCode::OK, Status::Done, "");
-                return self.clear(resource, time).await.err().unwrap_or(stopped);
+            // The core excuses "not installed" after a start that has said the same.
+            ("stop", ResultCode::OK | ResultCode::NOT_INSTALLED) => {
+                self.clear(resource, time).await.err()
             }
             // A process that needs longer gets the time of a stop, which follows the failed probe.
             ("monitor", ResultCode::NOT_RUNNING) if operation.parameter(MAY_CLEAR).is_some() => {

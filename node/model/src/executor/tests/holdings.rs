@@ -382,3 +382,40 @@ fn a_start_without_an_agent_leaves_nothing_to_stop_unless_the_service_ran_before
         assert_eq!(reports(&stop).iter().any(|it| it.3 == ResultCode::OK), !has_run);
     }
 }
+
+/// The code that a stop reports, if its agent ends like this.
+fn stopped(rig: &mut Rig, action: u32, stop: Operation, end: &Outcome) -> ResultCode {
+    let mut effects = rig.order(1, order(1, action, Work::Operate(stop)));
+    if let Some(call) = effects.runs.first() {
+        effects = rig.end(call.run, end.clone());
+    }
+    reports(&effects)[0].3
+}
+
+#[test]
+fn missing_software_fails_no_stop_until_the_service_may_have_come() {
+    let no_program = Outcome::new(ResultCode::NOT_INSTALLED, Status::Done, "");
+    let stop = || by("a", "stop", 0);
+    for lack in [Outcome::not_installed("no such agent"), no_program] {
+        let begun = || {
+            let mut rig = Rig::led_by(LEADER, 1);
+            let start = rig.order(1, order(1, 1, Work::Operate(by("a", "start", 0))));
+            rig.end(start.runs[0].run, lack.clone());
+            ordered(&mut rig, 2, by("a", "notify", 0), ResultCode::OK);
+            assert_eq!(stopped(&mut rig, 3, stop(), &lack), ResultCode::OK);
+            rig
+        };
+        assert_eq!(stopped(&mut begun(), 4, stop(), &lack), ResultCode::OK, "the repeated stop");
+
+        for (task, code) in [("monitor", 0), ("monitor", 1), ("start", 1), ("migrate_from", 5)] {
+            let mut rig = begun();
+            ordered(&mut rig, 4, by("a", task, 0), ResultCode(code));
+            assert_ne!(stopped(&mut rig, 5, stop(), &lack), ResultCode::OK, "{task}: {code}");
+        }
+
+        let sent = Remains { task: "start".into(), agent: stop().agent, parameters: Vec::new() };
+        let mut arrived = stop();
+        arrived.parameters.push((crate::orders::SENT_AS.to_owned(), sent.to_parameter()));
+        assert_ne!(stopped(&mut begun(), 4, arrived, &lack), ResultCode::OK, "after a migration");
+    }
+}
