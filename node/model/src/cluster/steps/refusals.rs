@@ -18,6 +18,7 @@ use crate::cluster::migrations::traces::mark_for_probe;
 use crate::cluster::plans::action::{instance, interval_ms};
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::status::{Presence, base_name};
+use crate::cluster::view::left_behind::is_in_maintenance;
 use crate::orders::{Remains, ResultCode};
 
 const UNPROBED: (ResultCode, &str) =
@@ -130,6 +131,9 @@ impl Cluster {
             {
                 Some(Remedy::Stop)
             }
+            (None, Some(failed)) if failed.has_failed_probe() && self.has_lapsed(service, node) => {
+                Some(Remedy::Waive)
+            }
             (None, presence) if is_overlooked(presence, request) => Some(Remedy::Probe),
             (Some(_), None | Some(Presence::Stopped | Presence::Running(_))) => {
                 self.nodes.can_answer(&self.cib, place).then_some(Remedy::Probe)
@@ -144,6 +148,15 @@ impl Cluster {
         let is_whole = |plan: &Transition| plan.aborted.is_none() && plan.carried().is_empty();
         self.nodes.can_answer(&self.cib, node)
             && self.plans.transition.as_ref().is_some_and(is_whole)
+    }
+
+    /// Whether only a failed probe speaks of a service, and the operator has forbidden another one. The engine has planned no
+    /// stop, so `failure-timeout` has cleaned that failure up.
+    fn has_lapsed(&self, service: &str, node: &str) -> bool {
+        self.claims.ledger.is_only_suspected(service, node)
+            && self.nodes.may_skip_probes(&self.cib)
+            && self.would_have_probed(node)
+            && !is_in_maintenance(&self.cib, node)
     }
 
     /// Whether a claim has to stay until something proves it wrong. These are all exceptions, except for a stop with
