@@ -18,6 +18,7 @@ mod departures;
 mod derived_lives;
 pub(crate) mod expiry;
 pub(super) mod fencing;
+mod handed_back;
 mod inquiries;
 mod interrupted;
 mod lives;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::host::executor::Input;
 use lockstep_model::cluster::command::{Command, Lifetime};
+use lockstep_model::edit;
 use lockstep_model::operation::{self, Relocation, Step};
 use lockstep_model::orders::{NEVER_ANSWERED, Operation, Outcome, ResultCode, Status};
 
@@ -70,6 +71,13 @@ fn split(voters: usize) -> Cut {
     Cut { ways: ways.collect(), only_controllers: false }
 }
 
+fn minority(voter: MachineId, machines: usize) -> Cut {
+    let is_inside = |machine: MachineId| machine == voter || machine == machines - 1;
+    let pairs = (0..machines).flat_map(|one| (0..machines).map(move |other| (one, other)));
+    let ways = pairs.filter(|(one, other)| is_inside(*one) != is_inside(*other));
+    Cut { ways: ways.collect(), only_controllers: false }
+}
+
 fn slow_stop(timeout_us: u64) -> Course {
     if timeout_us > SLOW_STOP_US {
         return (Some(SLOW_STOP_US - 1), SLOW_STOP_US, None);
@@ -129,6 +137,11 @@ impl World {
                 self.network.cut(&split(self.scenario.voters));
                 self.needs_recovery();
             }
+            Trouble::Minority(voter) => {
+                self.network.cut(&minority(voter, self.machines.len()));
+                self.needs_recovery();
+            }
+            Trouble::Maintenance => self.ask_for_maintenance("true"),
             Trouble::Deletion(ref resource) => self.take(&Step::Delete(resource.clone())),
             Trouble::Move(ref resource) => self.move_away(resource),
             Trouble::PowerCut(machine) => {
@@ -164,6 +177,11 @@ impl World {
                 self.network.mend(&split(self.scenario.voters));
                 self.needs_recovery();
             }
+            Trouble::Minority(voter) => {
+                self.network.mend(&minority(voter, self.machines.len()));
+                self.needs_recovery();
+            }
+            Trouble::Maintenance => self.ask_for_maintenance("false"),
             Trouble::PowerCut(machine) => {
                 self.after(SECOND_US, Event::PowerOn(machine));
                 self.needs_recovery();
@@ -258,6 +276,16 @@ impl World {
             value: Some(value.to_owned()),
             lifetime: Lifetime::Permanent,
         });
+    }
+
+    /// Without the improvement, a maintenance in which nothing happens leaves no trace. So that side has none.
+    fn ask_for_maintenance(&mut self, value: &str) {
+        let has_switch = !self.conditions().side.lacks(Subject::HandBack);
+        let Some(mut cib) = cluster(self).filter(|_| has_switch).map(|it| it.cib().clone()) else {
+            return;
+        };
+        edit::option::set(&mut cib, "maintenance-mode", value);
+        self.insist_on(Command::ReplaceConfig { expected: None, cib: cib.to_xml().into_bytes() });
     }
 
     /// Does what `resource move` does, or else `resource ban`.

@@ -262,7 +262,7 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a worker in the minority stops its services before it is fenced",
         harm: "they also stop if the majority is dead, and nothing would have replaced them",
         switch: "`no-quorum-policy=freeze`",
-        is_compared: false,
+        is_compared: true,
     },
     Improvement {
         name: "waiting for Pacemaker",
@@ -379,6 +379,15 @@ const IMPROVEMENTS: &[Improvement] = &[
         benefit: "a slow stop gets no healthy node fenced",
         harm: "an action that hangs is given up later",
         switch: "a `timeout`",
+        is_compared: true,
+    },
+    Improvement {
+        name: "looking after a maintenance",
+        page: "operate/everyday.md#work-on-a-service-by-hand",
+        source: "node/model/src/cluster/steps/handed_back.rs",
+        benefit: "a service that was moved by hand is not started a second time",
+        harm: "its first start after the maintenance waits for its slowest probe",
+        switch: NONE,
         is_compared: true,
     },
     Improvement {

@@ -51,6 +51,7 @@ fn world(simulation: &Simulation, side: Side, random: &mut Random) -> World {
     let setup = side.subject.map(Subject::setup).unwrap_or_default();
     let mut world = World::new(&calm, setup, Choices::default());
     world.conditions().side = side;
+    world.has_unnamed_workers = side.lacks(Subject::Workers);
     let timers =
         if random.per_mille(700) { Timers::with_node_lost_ms(5_000) } else { Timers::default() };
     world.scenario.node_lost_ms = timers.node_lost_ms;

@@ -21,6 +21,10 @@ pub(super) enum Trouble {
     Silence(MachineId),
     /// The two halves of the voters lose contact.
     Split,
+    /// This voter and the last worker lose contact with all others.
+    Minority(MachineId),
+    /// An operator sets `maintenance-mode`.
+    Maintenance,
     PowerCut(MachineId),
     FullDisk(MachineId),
     HalfBroken(Grey),
@@ -99,6 +103,10 @@ impl Story {
     }
 
     fn add_for(&mut self, subject: Subject, random: &mut Random, world: &World) {
+        if subject == Subject::HandBack {
+            let (from_us, until_us) = (FIRST_US * 3 / 10, Some(FIRST_US * 6 / 10));
+            self.episodes.push(Episode { trouble: Trouble::Maintenance, from_us, until_us });
+        }
         let until_us = Some(FIRST_US + (30 + random.below(60)) * SECOND_US);
         let episode = |trouble| Episode { trouble, from_us: FIRST_US, until_us };
         self.episodes.extend(subject.troubles(random, world).into_iter().map(episode));
@@ -154,7 +162,14 @@ impl Story {
 
 impl Trouble {
     fn takes_a_vote(&self) -> bool {
-        !matches!(self, Self::Standby(_) | Self::Deletion(_) | Self::Move(_) | Self::Service(..))
+        !matches!(
+            self,
+            Self::Maintenance
+                | Self::Standby(_)
+                | Self::Deletion(_)
+                | Self::Move(_)
+                | Self::Service(..)
+        )
     }
 }
 

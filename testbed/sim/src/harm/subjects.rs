@@ -24,11 +24,24 @@ pub(super) enum Subject {
     Moves,
     Completion,
     Retries,
+    HandBack,
+    Workers,
 }
 
-const SUBJECTS: [Subject; 8] = {
+const SUBJECTS: [Subject; 10] = {
     use Subject::*;
-    [HeadStart, Outlets, UnhealthyNodes, Retirement, GivingWay, Moves, Completion, Retries]
+    [
+        HeadStart,
+        Outlets,
+        UnhealthyNodes,
+        Retirement,
+        GivingWay,
+        Moves,
+        Completion,
+        Retries,
+        HandBack,
+        Workers,
+    ]
 };
 
 /// The node with bad health.
@@ -50,6 +63,8 @@ impl Subject {
             Self::Moves => "moves without bans",
             Self::Completion => "added monitors and timeouts",
             Self::Retries => "retries without a failure timeout",
+            Self::HandBack => "looking after a maintenance",
+            Self::Workers => "stopping workers",
         }
     }
 
@@ -66,13 +81,15 @@ impl Subject {
         random: &mut Random,
     ) {
         let shape = match self {
-            Self::HeadStart | Self::UnhealthyNodes => return,
+            Self::HeadStart | Self::UnhealthyNodes | Self::Workers => return,
             Self::Outlets => {
                 configuration.variant = Some(Variant::Levels);
                 configuration.double_supplies = true;
                 return;
             }
-            Self::Retirement | Self::Moves | Self::Completion | Self::Retries => Shape::Group(2),
+            Self::Retirement | Self::Moves | Self::Completion | Self::Retries | Self::HandBack => {
+                Shape::Group(2)
+            }
             Self::GivingWay => Shape::Promotable(2),
         };
         if !configuration.resources.iter().any(|resource| self.acts_on(resource.shape)) {
@@ -88,7 +105,7 @@ impl Subject {
     fn acts_on(self, shape: Shape) -> bool {
         match self {
             Self::GivingWay => matches!(shape, Shape::Promotable(2..)),
-            Self::Moves | Self::Completion | Self::Retries => {
+            Self::Moves | Self::Completion | Self::Retries | Self::HandBack => {
                 matches!(shape, Shape::Primitive | Shape::Group(_))
             }
             _ => matches!(shape, Shape::Group(_)),
@@ -141,7 +158,7 @@ impl Subject {
                 edit::defaults::set(cib, "failure-timeout", if is_off { "0" } else { "" });
                 edit::option::set(cib, "cluster-recheck-interval", "1min");
             }
-            Self::HeadStart | Self::GivingWay | Self::Moves => {}
+            Self::HeadStart | Self::GivingWay | Self::Moves | Self::HandBack | Self::Workers => {}
         }
     }
 
@@ -187,7 +204,11 @@ impl Subject {
             Self::Completion if has_power => {
                 vec![Trouble::Service(last, Ailment::StopsSlowly, None), Trouble::Move(resource)]
             }
-            Self::GivingWay | Self::Completion => vec![Trouble::Service(last, Ailment::Dies, None)],
+            Self::Workers => vec![Trouble::Minority(voter)],
+            Self::HandBack if has_power => vec![Trouble::PowerCut(voter)],
+            Self::GivingWay | Self::Completion | Self::HandBack => {
+                vec![Trouble::Service(last, Ailment::Dies, None)]
+            }
             Self::Retries => {
                 let ailments = [Ailment::FailsToStart, Ailment::Dies];
                 ailments.map(|it| Trouble::Service(last.clone(), it, None)).into()

@@ -7,7 +7,8 @@
 //! the engine's recovery. The history keeps the failure meanwhile, so every other rule assumes the worst. If exactly one
 //! node has the resource, the history is corrected. Otherwise the recovery goes ahead. Decision 21 has the reasons.
 //!
-//! Any other resource gets an inquiry if the default `failure-timeout` is about to start it.
+//! Any other resource gets an inquiry if the default `failure-timeout` is about to start it, and before its first start
+//! after a maintenance.
 
 mod departures;
 #[cfg(test)]

@@ -11,6 +11,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, SharedText};
 use lockstep_engine::time::Timestamp;
 
+use super::handed_back::mark_left_alone;
 use super::removed_clones::hide_removed_in_maintenance;
 use super::shut_out;
 use super::unsteady::lift_restrictions;
@@ -46,7 +47,7 @@ impl NextPlan<'_> {
 type Correction = fn(&mut Cluster, &mut NextPlan<'_>);
 
 /// The corrections that stay in the replicated CIB, in their order.
-const CORRECTIONS: [Correction; 18] = [
+const CORRECTIONS: [Correction; 19] = [
     // Some agents cannot work without an option that a configuration may lack.
     |cluster, _| completion::add_options(&mut cluster.cib.xml),
     // The result of a fencing may be lost with its executor, although the device has taken the node's storage.
@@ -79,6 +80,8 @@ const CORRECTIONS: [Correction; 18] = [
     |cluster, plan| cluster.assume_unprobed_run(plan.now),
     // The engine knows neither half-broken nodes, nor that a failure on every node has its cause outside.
     |cluster, plan| cluster.avoid_sick_nodes(plan.now),
+    // An operator may start an unmanaged service where no monitor looks for it.
+    |cluster, plan| mark_left_alone(&mut cluster.cib, plan.now),
     // A service that can migrate may run elsewhere, so it is looked for before its recovery.
     |cluster, plan| plan.put_first(cluster.inquire(plan.now, &plan.carried)),
     // The engine only sees half a migration if its target is a member. Earlier inquiries may be outdated.

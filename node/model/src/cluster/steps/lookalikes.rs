@@ -14,8 +14,8 @@ use lockstep_engine::config::Evaluation;
 use lockstep_engine::parse::Document;
 use lockstep_engine::state::digest::Digest;
 use lockstep_engine::time::Timestamp;
-use lockstep_engine::value::boolean;
 
+use super::handed_back::has_unmanaged_setting;
 use crate::cluster::cib::Cib;
 use crate::cluster::cib::histories::started_by;
 use crate::cluster::life::Phase;
@@ -102,19 +102,6 @@ fn open_services(cib: &Cib, node: &str) -> Services {
     let open = cib.open_histories(node).into_iter();
     let open = open.map(|(name, agent)| (name, started_by(agent)));
     open.filter(|(_, service)| !service.is_device()).collect()
-}
-
-/// Whether any setting could leave a service alone. That is quicker to see than the engine's state.
-fn has_unmanaged_setting(cib: &Cib) -> bool {
-    let configuration = cib.child(cib.root(), "configuration");
-    configuration.into_iter().flat_map(|all| cib.descendants(all)).any(|pair| {
-        let value = || cib.attr(pair, "value").and_then(boolean);
-        match cib.attr(pair, "name") {
-            Some("maintenance" | "maintenance-mode") => value() == Some(true),
-            Some("is-managed") => value() == Some(false),
-            _ => false,
-        }
-    })
 }
 
 /// Refuses the present configuration if a resource may take over a service, and no probe would show that.

@@ -123,7 +123,9 @@ impl Cluster {
     /// Puts the engine's graph into force, behind the actions that have to come first.
     fn begin_plan(&mut self, planned: Planned, announcement: What, mut next: NextPlan<'_>) {
         duplicates::mark(&mut self.cib.xml, &planned.graph, &self.migrations.inquiries);
-        if self.migrations.doubt_absences(&self.cib, &self.plans, &self.nodes, &planned.graph) {
+        if self.migrations.doubt_absences(&self.cib, &self.plans, &self.nodes, &planned.graph)
+            | self.doubt_handed_back(&planned.graph)
+        {
             next.put_first(self.inquire(next.now, &next.carried));
         }
         let input = Input { cib: &self.cib, now: next.now, policy: &*self.cib.policy };

@@ -191,7 +191,9 @@ fn a_failed_probe_is_repeated_when_it_expires() {
     sim.codes.clear();
     sim.forget_operations();
     sim.run(20_000);
-    assert_eq!(sim.operations(2), ["probe web", "probe db"]);
+    let mut operations = sim.operations(2);
+    operations.sort();
+    assert_eq!(operations, ["probe db", "probe web"]);
     assert_eq!((sim.services, sim.promoted), before);
 }
 

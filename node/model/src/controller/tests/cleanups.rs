@@ -269,3 +269,57 @@ fn an_unmanaged_service_that_its_new_parameters_miss_is_watched_with_the_old_one
     settle(&mut sim);
     assert!(has_failed(&sim));
 }
+
+#[test]
+fn an_expired_failure_ends_a_suspicion_where_probes_are_forbidden() {
+    let db = DB.replace("<operations>", &format!("{}<operations>", meta("failure-timeout", "4s")));
+    let mut sim = started(&cib(MAINTENANCE, &db, ""), &[("probe db on n3", 1)]);
+    change(&mut sim, &cib(MAINTENANCE, &db, NEVER));
+    change(&mut sim, &cib("", &db, NEVER));
+    assert!(runs_on_n1(&sim) && nodes_with(&sim, "stop db").is_empty());
+}
+
+fn meta(name: &str, value: &str) -> String {
+    format!(
+        r#"<meta_attributes id="a"><nvpair id="v" name="{name}" value="{value}"/></meta_attributes>"#
+    )
+}
+
+/// The ways to leave `db` alone.
+fn left_alone() -> [String; 4] {
+    let with = |name, value| {
+        cib("", &DB.replace("<operations>", &format!("{}<operations>", meta(name, value))), "")
+    };
+    let node = r#"uname="n1"><instance_attributes id="n"><nvpair id="nm" name="maintenance" value="true"/>
+        </instance_attributes></node>"#;
+    let on_node = cib("", DB, "").replace(r#"uname="n1"/>"#, node);
+    [cib(MAINTENANCE, DB, ""), with("maintenance", "true"), with("is-managed", "false"), on_node]
+}
+
+#[test]
+fn a_service_that_was_moved_by_hand_is_not_started_a_second_time() {
+    for unmanaged in left_alone() {
+        let mut sim = started(&cib("", DB, ""), &[]);
+        change(&mut sim, &unmanaged);
+        sim.services.remove(&("n1".into(), "db".into()));
+        sim.services.insert(("n2".into(), "db".into()));
+        change(&mut sim, &cib("", DB, ""));
+        assert_eq!(sim.services.iter().filter(|(_, name)| name == "db").count(), 1, "{unmanaged}");
+    }
+}
+
+#[test]
+fn only_the_first_start_after_a_maintenance_looks_for_its_service_and_a_failed_look_does_no_harm() {
+    let mut sim = started(&cib("", DB, ""), &[]);
+    change(&mut sim, &cib(MAINTENANCE, DB, ""));
+    change(&mut sim, &cib("", DB, ""));
+    assert!(nodes_with(&sim, "probe db").is_empty());
+    sim.codes.insert("probe db on n3", 1);
+    for probed in [vec![1, 2, 3], vec![]] {
+        sim.forget_operations();
+        sim.services.remove(&("n1".into(), "db".into()));
+        settle(&mut sim);
+        assert_eq!((nodes_with(&sim, "probe db"), nodes_with(&sim, "stop db")), (probed, vec![1]));
+        assert!(runs_on_n1(&sim));
+    }
+}
