@@ -126,7 +126,7 @@ on() {
     ssh -F "$work/ssh" "$1" "${command[@]@Q}"
 }
 
-type_page() { "$LOCKSTEP_PROGRAMS/lockstep-testbed" guide --ssh "$work/ssh" "$1" || fail "$1"; }
+type_page() { "$LOCKSTEP_PROGRAMS/lockstep-testbed" guide --ssh "$work/ssh" "$(form_of "$1")" || fail "$1"; }
 
 # slow_down: gives emulated agents ten times the time, and calls their monitors a tenth as often.
 slow_down() {

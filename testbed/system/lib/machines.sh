@@ -2,6 +2,7 @@
 # Sourced by scripts that need machines with systemd and nothing but Debian: containers, on a network that nothing else is
 # on. All of it ends with the script.
 #   LOCKSTEP_DEBIAN=DIR    a root folder that debootstrap has made, to spare making one
+#   LOCKSTEP_BARE=1        types the guides without the operations and options of their resources
 . testbed/system/lib/debian.sh
 . testbed/system/lib/programs.sh
 
@@ -141,9 +142,19 @@ on() {
         env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
 }
 
+# form_of PAGE: prints its path, or that of a copy without operations and options. It keeps those that say which copies of a
+# service run.
+form_of() {
+    [ -n "${LOCKSTEP_BARE:-}" ] || { echo "$1" && return; }
+    sed -E 's/--option (promoted-max|clone-max|target-role)=/--option=\1=/g
+        s/ --op(tion)? [^ ]+=[^ ]+//g; s/ op monitor interval=[^ ]+//' "$1" >"$work/bare.md"
+    echo "$work/bare.md"
+}
+
 # type_page PAGE: types its commands on the machines.
 type_page() {
-    "$LOCKSTEP_PROGRAMS/lockstep-testbed" guide --machines "${first[n1]},${first[n2]},${first[n3]}" "$1" || fail "$1"
+    "$LOCKSTEP_PROGRAMS/lockstep-testbed" guide --machines "${first[n1]},${first[n2]},${first[n3]}" "$(form_of "$1")" ||
+        fail "$1"
 }
 
 # type_section PAGE HEADING: the same for the text below one heading.
