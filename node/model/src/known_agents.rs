@@ -1,8 +1,9 @@
 //! The table of what Lockstep knows about common OCF agents, beyond their meta-data.
 
 use Fact::{
-    AbandonsWorkers, Attributes, ComesBackEmpty, NamedByResource, NamesData, NeedsNotifications,
-    Owns, Packaged, ReplicationState, StateUnderName, Storage, Watched, When,
+    AbandonsWorkers, Attributes, AwaitsReplicas, ComesBackEmpty, NamedByResource, NamesData,
+    NeedsNotifications, Owns, Packaged, PrimaryRates, RanksBelowZero, RatesReplicas,
+    ReplicationState, StateUnderName, Storage, Streams, Watched, When,
 };
 
 /// A property of an agent, or of its services.
@@ -12,6 +13,8 @@ pub enum Fact {
     AbandonsWorkers,
     /// It reads node attributes whose names consist of the resource's name and one of these ends.
     Attributes(&'static [&'static str]),
+    /// Its primary is usually set up to confirm no write without a replica.
+    AwaitsReplicas,
     /// Its primary loses recent writes in a crash, and its replicas would then copy that loss.
     ComesBackEmpty,
     /// It owns nothing, or names its thing after the resource unless one of these parameters gives a name.
@@ -24,12 +27,20 @@ pub enum Fact {
     Owns(&'static [(&'static str, &'static str)]),
     /// The package of its service has a unit that runs the same instance.
     Packaged(Package),
+    /// Only its primary sets promotion scores, as permanent attributes. Without a primary, they stay as they are.
+    PrimaryRates,
+    /// It gives sound instances negative promotion scores, too. Only `-INFINITY` is a complaint.
+    RanksBelowZero,
+    /// Each sound replica has a promotion score, so a missing score is a complaint.
+    RatesReplicas,
     /// Like `Attributes`, for the attributes and options in which the agent itself tracks its replication.
     ReplicationState(&'static [&'static str]),
     /// A running service has state under the resource's name, although a probe finds it under any name.
     StateUnderName,
     /// It makes files or devices available on one node at a time.
     Storage,
+    /// It bars sound replicas that are not synchronous. The attribute with this end then begins with `STREAMING`.
+    Streams(&'static str),
     /// Its service consists of a daemon, an address or a mount, whose loss the executor notices at once.
     Watched,
     /// A fact that only holds if this parameter has one of these values.
@@ -85,12 +96,8 @@ const CONTAINER: &[Fact] = &[
     When("reuse", &["1", "ja", "on", "true", "yes"], &NamesData(&["name"])),
 ];
 const MYSQL_DATA: Fact = Owns(&[("datadir", "/var/lib/mysql")]);
-const MYSQL: &[Fact] = &[
-    Attributes(&["_mysql_master_IP"]),
-    MYSQL_DATA,
-    NeedsNotifications,
-    ReplicationState(&["_REPL_INFO"]),
-];
+const MYSQL_ADDRESS: Fact = Attributes(&["_mysql_master_IP"]);
+const MYSQL_STATE: Fact = ReplicationState(&["_REPL_INFO"]);
 const POSTGRESQL_DATA: Fact = Owns(&[("pgdata", "/var/lib/pgsql/data")]);
 
 /// The parameters and attributes are those of resource-agents 4.12.
@@ -114,6 +121,7 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ("MailTo", &[NamedByResource(&[])]),
     ("Raid1", &[Owns(&[("raiddev", "")]), Storage]),
     ("Route", &[Owns(&[("destination", ""), ("device", ""), ("gateway", ""), ("table", "")])]),
+    ("SAPHanaController", &[RanksBelowZero]),
     ("Stateful", &[NamedByResource(&["state"])]),
     ("Xen", &[Owns(&[("xmfile", "")])]),
     ("ZFS", &[Storage]),
@@ -125,13 +133,14 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ("db2", &[Owns(&[("instance", ""), ("dbpartitionnum", "0")]), StateUnderName]),
     ("dnsupdate", &[Owns(&[("hostname", ""), ("server", ""), ("type", "A")])]),
     ("docker", CONTAINER),
-    ("drbd", &[NeedsNotifications, Storage]),
+    ("drbd", &[NeedsNotifications, RatesReplicas, Storage]),
     ("exportfs", &[Owns(&[("clientspec", ""), ("directory", "")])]),
     (
         "galera",
         &[
             Attributes(&["-bootstrap", "-no-grastate"]),
             MYSQL_DATA,
+            RatesReplicas,
             ReplicationState(&["-last-committed", "-safe-to-bootstrap"]),
         ],
     ),
@@ -144,9 +153,9 @@ const AGENTS: &[(&str, &[Fact])] = &[
         ],
     ),
     ("iscsi", &[Owns(&[("portal", ""), ("target", "")]), Storage]),
-    ("mariadb", MYSQL),
+    ("mariadb", &[MYSQL_ADDRESS, MYSQL_DATA, MYSQL_STATE, NeedsNotifications]),
     ("mdraid", &[Owns(&[("md_dev", "")]), Storage]),
-    ("mysql", MYSQL),
+    ("mysql", &[MYSQL_ADDRESS, MYSQL_DATA, MYSQL_STATE, NeedsNotifications, RatesReplicas]),
     ("nginx", &[AbandonsWorkers, Packaged(NGINX), Watched]),
     (
         "pgsql",
@@ -155,10 +164,21 @@ const AGENTS: &[(&str, &[Fact])] = &[
             NeedsNotifications,
             POSTGRESQL_DATA,
             ReplicationState(&["-data-status"]),
+            Streams("-data-status"),
             Watched,
         ],
     ),
-    ("pgsqlms", &[NeedsNotifications, POSTGRESQL_DATA, Watched]),
+    (
+        "pgsqlms",
+        &[
+            AwaitsReplicas,
+            NeedsNotifications,
+            POSTGRESQL_DATA,
+            PrimaryRates,
+            RatesReplicas,
+            Watched,
+        ],
+    ),
     ("podman", CONTAINER),
     ("rabbitmq-cluster", &[StateUnderName]),
     (
@@ -168,6 +188,7 @@ const AGENTS: &[(&str, &[Fact])] = &[
             ComesBackEmpty,
             NeedsNotifications,
             Packaged(REDIS),
+            RatesReplicas,
             ReplicationState(&["_REPL_INFO"]),
         ],
     ),
@@ -227,8 +248,10 @@ mod tests {
                 .collect(),
             Packaged(package) => vec![parameter(&package.parameter)],
             StateUnderName => vec!["OCF_RESOURCE_INSTANCE".to_owned()],
+            Streams(end) => vec![(*end).to_owned(), "STREAMING".to_owned()],
             When(name, _, fact) => [vec![parameter(name)], words(fact)].concat(),
-            AbandonsWorkers | ComesBackEmpty | NeedsNotifications | Storage | Watched => Vec::new(),
+            AwaitsReplicas | PrimaryRates | RanksBelowZero | RatesReplicas | AbandonsWorkers
+            | ComesBackEmpty | NeedsNotifications | Storage | Watched => Vec::new(),
         }
     }
 

@@ -40,12 +40,14 @@ use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::status;
+use lockstep_model::cluster::view::Role;
 use lockstep_model::controller::forecast::obstacle_to_fencing;
 use lockstep_model::policy::Engine;
 
-use crate::api::types::{Drill, DrillConditions};
+use super::replication::Replication;
+use crate::api::types::{Drill, DrillConditions, LostService};
 use play::Play;
-use services::Services;
+use services::{Service, Services};
 
 /// Why a drill cannot be played.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -71,6 +73,8 @@ pub struct Baseline {
     services: Services,
     /// What checks have found, by node and service.
     defects: BTreeMap<(String, String), checks::Verdict>,
+    /// The nodes of the replicas that their agents bar from promotion, by service. They stay so.
+    barred: BTreeMap<String, BTreeSet<String>>,
     /// The voters that have shut down while the cluster settled.
     departed: BTreeSet<String>,
     conditions: DrillConditions,
@@ -137,10 +141,11 @@ impl Baseline {
                 (node.name.as_str(), *online || node.kind != NodeKind::Cluster)
             });
             let defects = checks::of_services(&cib);
+            let barred = barred_replicas(&Replication::all(&cib, &observed, now));
             let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
             sandbox.set_clock(now.seconds);
             let (services, departed) = (Services::of(state), BTreeSet::new());
-            Ok(Self { services, defects, departed, sandbox, observed, conditions, now })
+            Ok(Self { services, defects, barred, departed, sandbox, observed, conditions, now })
         })
     }
 
@@ -170,6 +175,17 @@ impl Baseline {
         members.into_iter().filter(is_judged).filter_map(obstacle).collect()
     }
 
+    /// Why a service has nothing but its primary and barred replicas; `None` if it has more, or no such replica.
+    fn why_unreplicated(&self, service: &Service) -> Option<String> {
+        let barred = self.barred.get(&service.name).filter(|_| service.role() == Role::Promoted)?;
+        let instances = service.instances.iter().map(|((node, _), role)| (node, *role));
+        let (unsound, sound): (Vec<_>, Vec<_>) =
+            instances.partition(|(node, role)| *role < Role::Promoted && barred.contains(*node));
+        (sound.len() == 1 && !unsound.is_empty()).then(|| {
+            format!("its agent bars it from promotion on {}", listed(unsound.iter().map(|it| it.0)))
+        })
+    }
+
     fn cib(&self) -> &Document {
         self.sandbox.cluster().cib()
     }
@@ -190,6 +206,31 @@ impl Baseline {
         machines.extend(answering.map(String::as_str).filter(|voter| !nodes.contains(voter)));
         machines
     }
+}
+
+fn barred_replicas(all: &[Replication]) -> BTreeMap<String, BTreeSet<String>> {
+    let services = all.iter().flat_map(|it| {
+        let nodes = BTreeSet::from_iter(it.barred().map(|replica| replica.node.clone()));
+        it.primitives.iter().map(move |id| (id.clone(), nodes.clone()))
+    });
+    services.collect()
+}
+
+/// The services that would stay down if only these nodes went on, and all others counted as switched off.
+///
+/// # Errors
+/// If the engine cannot plan for the CIB.
+pub fn lost_in_take_over(
+    mut cib: Document,
+    remaining: &BTreeSet<String>,
+    now: Timestamp,
+) -> Result<Vec<LostService>, DrillError> {
+    cib.set_attr(cib.root(), "have-quorum", "1");
+    let conditions = DrillConditions { voters: remaining.clone(), ..DrillConditions::default() };
+    let baseline = Baseline::unsettled(cib, now, conditions)?;
+    let nodes = baseline.observed.state.nodes.iter().filter(|it| it.kind != NodeKind::Guest);
+    let gone = nodes.map(|it| it.name.as_str()).filter(|it| !remaining.contains(*it));
+    catching(|| Play::new(&baseline).without(gone))
 }
 
 /// The CIB that a cluster would have after its configuration was replaced by that of `new`.

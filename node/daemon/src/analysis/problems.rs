@@ -20,6 +20,7 @@ mod migrations;
 mod nodes;
 mod past;
 mod primaries;
+pub mod replicas;
 mod restricted;
 pub(crate) mod rollout;
 mod settings;
@@ -229,7 +230,7 @@ pub(crate) fn overview(cib: &Document, now: Timestamp, past: &Past) -> Overview 
             decided: &decided,
             explainer: &Explainer::new(&cluster, cib, &decided, now),
         };
-        let mut overview = seen.overview(past);
+        let mut overview = seen.overview(past, now);
         overview.problems.extend(devices::all(&seen, now));
         overview.problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         Some(overview)
@@ -250,15 +251,15 @@ pub struct Seen<'a> {
 impl Seen<'_> {
     /// All problems that the CIB shows. `fencings` are the latest ones.
     pub fn problems(&self, fencings: &[FencingRecord]) -> Vec<Problem> {
-        self.overview(&Past::with_fencings(fencings, 0)).problems
+        self.overview(&Past::with_fencings(fencings, 0), Timestamp::utc(0)).problems
     }
 
-    fn overview(&self, past: &Past) -> Overview {
+    fn overview(&self, past: &Past, now: Timestamp) -> Overview {
         let (starting, unprobed) = (down::starting(self), down::unprobed(self));
         let mut overview = Overview { starting, unprobed, ..Overview::default() };
         settings::add_fencing(self, &mut overview);
         nodes::add(self, past, &mut overview);
-        causes::add(self, &mut overview);
+        causes::add(self, now, &mut overview);
         drbd::add(self, &mut overview);
         migrations::add(self, past, &mut overview);
         held::add(self, &mut overview);
@@ -266,6 +267,7 @@ impl Seen<'_> {
         failures::add(self, past, &vacancies, &mut overview);
         primaries::add(vacancies, past, &mut overview);
         overview.problems.extend(primaries::in_doubt(self));
+        replicas::add(self, past, now, &mut overview);
         overview.starting.sort();
         overview.starting.dedup();
         unfenced::add_waiting(self, &mut overview);

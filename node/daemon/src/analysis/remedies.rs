@@ -18,8 +18,10 @@ use lockstep_engine::simulate::{self, Injections, Settings};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::edit;
+use lockstep_model::known_agents::Fact;
 
 pub use self::apply::apply as take_measure;
+use super::replication::Replication;
 
 /// Upper bound on the plans after a change. A cluster that needs more does not come to rest.
 const PLANS: usize = 5;
@@ -184,6 +186,15 @@ impl Search<'_> {
         let resource = explainer.find_resource(self.resource);
         let mut all = resource.map_or_else(|_| Vec::new(), |id| explainer.proposals(id));
         all.sort_by_key(|one| one.weight);
+        // A transient score would hide the permanent ones that such an agent sets later.
+        let replications = Replication::all(&rest.cib, &cluster, self.now);
+        let lasting = replications.iter().filter(|it| it.has(Fact::PrimaryRates));
+        let lasting = Vec::from_iter(lasting.flat_map(|it| &it.replicas).map(|it| &it.attribute.1));
+        for proposal in &mut all {
+            if let Measure::SetAttribute { name, transient, .. } = &mut proposal.measure {
+                *transient &= !lasting.contains(&&*name);
+            }
+        }
         all
     }
 

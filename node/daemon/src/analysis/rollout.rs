@@ -3,7 +3,6 @@
 use lockstep_base::text::some_of;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::command::{Lifetime, RolloutStep};
 use lockstep_model::cluster::rollout::{Rollout, Stage};
 use lockstep_model::cluster::{attributes, status, view};
@@ -14,6 +13,7 @@ use lockstep_model::operation::{NodeState, Step};
 use super::drill::reserve::DrillPolicy;
 use super::drill::{DrillError, rehearse};
 use super::problems::rollout::doing;
+use super::replication::{Fitness, Replication};
 use crate::api::types::{
     DrillConditions, Preview, ResourceStatus, RestartProgress, RestartTurn, Status,
 };
@@ -22,8 +22,6 @@ use crate::api::types::{
 const STEP_TIMEOUT_S: i64 = 30 * 60;
 /// The same for a hook.
 pub(crate) const HOOK_TIMEOUT_S: i64 = 2 * 60 * 60;
-/// Upper bound on the wait for a replica's new score, in seconds.
-const MAX_SCORE_AGE_S: i64 = 120;
 
 /// A cluster as the rollout sees it. The status has its problems and its reserve.
 #[derive(Clone, Copy)]
@@ -79,7 +77,8 @@ impl Situation<'_> {
                 // A score from before the restart stays until the primary's next monitor.
                 let is_early = self
                     .replicas_on(node)
-                    .any(|one| self.now - rollout.stepped_at <= score_age_s(self.cib, &one.id));
+                    .iter()
+                    .any(|(_, age_s)| self.now - rollout.stepped_at <= *age_s);
                 let obstacle =
                     self.why_not_back(node).or_else(|| is_early.then(|| catching_up(node)));
                 unless(obstacle, RolloutStep::Finish)
@@ -141,7 +140,9 @@ impl Situation<'_> {
         } else if !self.status.is_at_rest() {
             Some(format!("{node} is back, and the cluster is settling"))
         } else {
-            (!self.replicas_on(node).all(|one| has_score(self.cib, one, node)))
+            self.replicas_on(node)
+                .iter()
+                .any(|(it, _)| matches!(it, Fitness::Barred | Fitness::Unrated))
                 .then(|| catching_up(node))
         }
     }
@@ -154,19 +155,15 @@ impl Situation<'_> {
         self.status.resources.iter().filter(move |resource| resource.role_on(node).is_some())
     }
 
-    fn replicas_on(&self, node: &str) -> impl Iterator<Item = &ResourceStatus> {
-        let has_primary =
-            |one: &ResourceStatus| one.active.iter().any(|active| active.role == "promoted");
-        self.on(node).filter(move |one| has_primary(one) && one.role_on(node) != Some("promoted"))
+    /// The fitness of each replica on a node that has a primary, with the time for a new score in seconds.
+    fn replicas_on(self, node: &str) -> Vec<(Fitness, i64)> {
+        let all = Replication::of_cib(self.cib, Timestamp::utc(self.now)).into_iter();
+        let here = all.filter(|it| !it.primaries.is_empty()).filter_map(|it| {
+            let replica = it.replicas.iter().find(|it| it.node == node)?;
+            Some((replica.fitness, it.score_age_s(self.cib)))
+        });
+        here.collect()
     }
-}
-
-/// The longest interval of a resource's monitors. One that is too rare to wait for only counts if there is no other.
-fn score_age_s(cib: &Document, resource: &str) -> i64 {
-    let parts = edit::resource(cib, resource).into_iter().flat_map(|it| cib.descendants(it));
-    let intervals = parts.filter_map(|it| duration_ms(cib.attr(it, "interval")?));
-    let seconds = intervals.filter(|ms| *ms > 0).map(|ms| ms / 1000);
-    seconds.max_by_key(|s| (*s <= MAX_SCORE_AGE_S, *s)).map_or(0, |s| s.min(MAX_SCORE_AGE_S))
 }
 
 fn catching_up(node: &str) -> String {
@@ -177,26 +174,15 @@ fn is_standby(cib: &Document, node: &str) -> bool {
     attributes::permanent(cib, node, "standby").is_some_and(edit::is_true)
 }
 
-/// Whether the agent of an instance allows its promotion.
-fn has_score(cib: &Document, resource: &ResourceStatus, node: &str) -> bool {
-    let name = format!("master-{}", resource.id);
-    let score =
-        attributes::transient(cib, node, &name).or_else(|| attributes::permanent(cib, node, &name));
-    score.and_then(Score::parse).is_some_and(|score| score > Score::ZERO)
-}
-
 /// The warning about a machine without which a primary is left with no replica that could take over.
-pub fn last_replica(resources: &[ResourceStatus], cib: &Document, node: &str) -> Option<String> {
-    let is_last = |resource: &&ResourceStatus| {
-        let working = resource.active.iter().filter(|active| {
-            !active.failed && (active.role == "promoted" || has_score(cib, resource, &active.node))
-        });
-        let nodes = Vec::from_iter(working.map(|active| active.node.as_str()));
-        let has_primary = resource.active.iter().any(|active| active.role == "promoted");
-        has_primary && nodes.len() == 2 && nodes.contains(&node)
+pub fn last_replica(cib: &Document, node: &str, now: Timestamp) -> Option<String> {
+    let is_last = |it: &Replication| {
+        let sound = it.replicas.iter().filter(|it| it.fitness == Fitness::Sound);
+        let nodes = Vec::from_iter(it.primaries.iter().chain(sound.map(|it| &it.node)));
+        !it.primaries.is_empty() && nodes.len() == 2 && nodes.iter().any(|it| *it == node)
     };
-    let alone =
-        Vec::from_iter(resources.iter().filter(is_last).map(|resource| resource.id.clone()));
+    let alone = Replication::of_cib(cib, now).into_iter().filter(is_last);
+    let alone = Vec::from_iter(alone.map(|it| it.name));
     let verb = if alone.len() == 1 { "has" } else { "have" };
     (!alone.is_empty())
         .then(|| format!("without {node}, {} {verb} no working replica", some_of(&alone)))
@@ -265,7 +251,7 @@ pub fn preview(
         let Some(node) = current.take().or_else(next) else { return Ok(turns) };
         left.retain(|other| *other != node);
         let (warning, returns) =
-            (last_replica(&resources, &cib, &node), is_begun || !is_standby(&cib, &node));
+            (last_replica(&cib, &node, now), is_begun || !is_standby(&cib, &node));
         let mut switch = |state| {
             let step = Step::Switch { nodes: vec![node.clone()], state };
             rehearse(&step, &mut cib, now, &mut conditions)
@@ -273,28 +259,5 @@ pub fn preview(
         let leaving = switch(NodeState::Standby(Lifetime::Permanent))?;
         let returning = if returns { switch(NodeState::Online)? } else { Preview::default() };
         turns.push(RestartTurn { node, leaving, returning, warning });
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use lockstep_engine::parse::Limits;
-
-    use super::*;
-
-    #[test]
-    fn a_daily_check_does_not_make_each_machine_wait_longer() {
-        for (intervals, expected_s) in
-            [(["0", "5s", "11s"], 11), (["0", "5s", "25h"], 5), (["0", "1h", "25h"], 120)]
-        {
-            let operations =
-                String::from_iter(intervals.map(|it| format!(r#"<op interval="{it}"/>"#)));
-            let text = format!(
-                r#"<cib><configuration><resources><primitive id="db"><operations>{operations}</operations></primitive>
-                </resources></configuration></cib>"#
-            );
-            let cib = Document::parse(text.as_bytes(), &Limits::default()).expect("it is XML");
-            assert_eq!(score_age_s(&cib, "db"), expected_s, "{intervals:?}");
-        }
     }
 }

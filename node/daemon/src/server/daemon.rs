@@ -110,7 +110,7 @@ pub enum DaemonError {
                 " (is another controller running here? `ss -ltnp` shows who has the port)"
             }
             std::io::ErrorKind::AddrNotAvailable => {
-                " (if this machine is a copy of another one, move its data folder away, and let it join as a new node. \
+                " (if this machine is a copy of another one, move /var/lib/lockstep away, and let it join as a new node. \
                  If it is the original and has a new address, put that into corosync.conf; without that file, use \
                  `lockstep cluster address`)"
             }
@@ -148,7 +148,7 @@ pub enum DaemonError {
     /// The cluster has removed this controller.
     #[error(
         "this controller was removed from the cluster: `lockstep cluster join` makes this machine a node again, once \
-         its data folder is moved away"
+         its data folder (by default /var/lib/lockstep) is moved away"
     )]
     Removed {
         /// Whether it was a member until then. Otherwise it was removed while it was stopped.

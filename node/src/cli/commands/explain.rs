@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use lockstep_base::clock::thread_time;
 use lockstep_base::exit::Exit;
-use lockstep_daemon::analysis::problems::capacity;
 use lockstep_daemon::analysis::problems::{Problem, Seen};
+use lockstep_daemon::analysis::problems::{capacity, replicas};
 use lockstep_daemon::analysis::remedies::prove;
 use lockstep_daemon::api::types::TroubleText;
 use lockstep_daemon::server::http::happening;
@@ -242,7 +242,8 @@ fn answer(
             let until = thread_time() + TIME_FOR_PROOFS;
             let proof = prove(cib, now, name, &|| thread_time() < until);
             let for_room = capacity::remedies(cluster, explainer, id);
-            explained.remedies = [for_room, proof.remedies(explained.remedies)].concat();
+            let by_hand = Vec::from_iter(replicas::remedy(cib, cluster, id, now));
+            explained.remedies = [for_room, by_hand, proof.remedies(explained.remedies)].concat();
             Ok(Answer { text: explained.text(), json: wire::proved(&explained, &proof) })
         }
         (None, Some(node)) => {

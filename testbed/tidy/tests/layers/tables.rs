@@ -135,6 +135,7 @@ const DAEMON: Layers = &[
     ("api/socket", "the place of its Unix socket"),
     ("api/client", "asking it"),
     ("analysis/timers", "how soon failures are noticed"),
+    ("analysis/replication", "which replicas are sound"),
     ("analysis/problems", "problems of a cluster, and the command that helps with each"),
     ("analysis/remedies", "remedies for a resource that is down, tried on a copy"),
     ("analysis/redact", "removal of secrets"),

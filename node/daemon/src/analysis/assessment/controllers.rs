@@ -111,6 +111,7 @@ fn with_way_to_quorum(problem: Problem, outlook: Outlook) -> Problem {
         _ => problem.helped_by("systemctl start lockstep").advised(
             "if Lockstep runs on a missing machine, `lockstep status` there says why it takes no part. \
              If the missing machines are lost for good, `lockstep cluster take-over --force` on a remaining node continues without them. \
+             Without --force, it says what would stay down. \
              What they decided last is lost, and if one still runs, services run twice. Otherwise repair the network, or on the missing machines:",
         ),
     }
@@ -299,7 +300,7 @@ fn left_behind(node: &str, at: i64) -> Problem {
     let problem = Problem::new(Severity::Warning, format!("{node} is no longer a controller"))
         .because("the cluster went on without it by force. With their old data, such machines can form a second cluster, and run all services twice")
         .at(node)
-        .advised(format!("keep {node} off the network until its data folder is deleted. It can join as a new machine after:"))
+        .advised(format!("keep {node} off the network until its /var/lib/lockstep is deleted; keep the data of its services. It can join as a new machine after:"))
         .helped_by(CommandLine::new("lockstep cluster remove").arg(node));
     Problem { since: Some(at), ..problem }
 }

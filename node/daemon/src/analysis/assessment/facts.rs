@@ -201,7 +201,7 @@ impl Remark {
     }
 
     fn of_exclusion(node: &str, why: Exclusion) -> Self {
-        const RENAME: &str = "move its data folder away, and let it join under a name of its own";
+        const RENAME: &str = "move /var/lib/lockstep away, and let it join under a name of its own";
         match why {
             Exclusion::NameIsTaken => Self::warning(
                 format!("Another machine wants to be {node}"),

@@ -49,6 +49,7 @@ impl Impact {
         // To start a service without a reserve is better than to leave it stopped.
         let stopped = before.services.iter().filter(|service| service.role() == Role::Stopped);
         let stopped: BTreeSet<&str> = stopped.map(|service| service.name.as_str()).collect();
+        impact.add_unreplicated([&before, &after]);
         new.iter().for_each(|drill| impact.add(drill, &old, &stopped));
         Ok(Some(impact))
     }
@@ -71,6 +72,21 @@ impl Impact {
         let fatal = listed(voters.difference(&missing).filter(is_fatal)).replace(" and ", " or ");
         let intended = (!fatal.is_empty()).then(|| format!("if {fatal} dies, the quorum is lost"));
         Self { intended: Vec::from_iter(intended), ..Self::default() }
+    }
+
+    /// Adds the services that lose their last sound replica by the change itself.
+    fn add_unreplicated(&mut self, [before, after]: [&Baseline; 2]) {
+        let is_new = |name: &str| {
+            before.services.named(name).is_some_and(|it| before.why_unreplicated(it).is_none())
+        };
+        let services = after.services.iter().filter(|it| !it.expendable && is_new(&it.name));
+        self.unexpected.extend(services.filter_map(|service| {
+            let why = after.why_unreplicated(service)?;
+            Some(format!(
+                "{} has no sound replica any more, so writes may wait ({why})",
+                service.name
+            ))
+        }));
     }
 
     /// Adds the services that a drill loses, unless they were lost in the `old` drills, too.

@@ -22,7 +22,7 @@ use super::timeline::Timeline;
 use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
 };
-use crate::api::types::{Drill, DrillStep, OutagePhase};
+use crate::api::types::{Drill, DrillStep, LostService, OutagePhase};
 
 /// Upper bound on the plans after one fault. Some configurations repeat a failed start for ever.
 const MAX_PLANS: usize = 50;
@@ -120,6 +120,19 @@ impl<'b> Play<'b> {
             self.settle()?;
         }
         Ok(self.verdict(scenario))
+    }
+
+    /// The services that are lost once an operator has confirmed that these machines are off.
+    pub(super) fn without<'n>(
+        mut self,
+        nodes: impl Iterator<Item = &'n str>,
+    ) -> Result<Vec<LostService>, DrillError> {
+        for node in nodes {
+            self.switch_off(node);
+            self.sandbox.confirm_down(node);
+        }
+        self.settle()?;
+        Ok(self.lost())
     }
 
     fn now(&self) -> Timestamp {

@@ -66,12 +66,18 @@ impl Drill {
         &self,
         lost: impl Iterator<Item = &'l LostService>,
     ) -> Option<String> {
-        let lost: Vec<_> = lost.collect();
+        let mut lost: Vec<_> = lost.collect();
+        let fate = if lost.iter().all(|it| it.unreplicated) {
+            "will have no sound replica"
+        } else {
+            lost.retain(|it| !it.unreplicated);
+            "will not come back"
+        };
         let LostService { service, why, .. } = lost.first()?;
         let is_common = lost.iter().all(|other| other.why == *why);
         let why = if is_common { why.clone() } else { format!("{service}: {why}") };
         let names = listed(lost.iter().map(|lost| &lost.service));
-        Some(format!("if {}, {names} will not come back ({why})", self.event))
+        Some(format!("if {}, {names} {fate} ({why})", self.event))
     }
 }
 

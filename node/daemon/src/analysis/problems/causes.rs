@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::Severity;
 use lockstep_engine::config::Role;
 use lockstep_engine::explain::{OrderLoop, Remedy, ResourceFact, Why};
+use lockstep_engine::time::Timestamp;
 use lockstep_model::command_line::CommandLine;
 
 use super::down::{self, Cause, CauseKind, Down, How, Reason};
 use super::drbd::Guard;
-use super::{Overview, Problem, Seen, capacity, listed, nodes};
+use super::{Overview, Problem, Seen, capacity, listed, nodes, replicas};
 
 /// Number of reasons that are given why nodes cannot have a resource; `explain` gives all.
 const REASONS_SHOWN: usize = 2;
@@ -18,7 +19,7 @@ const REASONS_SHOWN: usize = 2;
 const EDIT: &str = "lockstep config edit";
 
 /// Adds the problems of all resources that are down.
-pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
+pub(super) fn add(seen: &Seen<'_>, now: Timestamp, overview: &mut Overview) {
     let mut all = down::all(seen);
     // The connection to a node that is off is a problem of that node. It starts when the node is back.
     all.retain(|down| is_failure(&down.cause) || !nodes::is_missing_remote(seen, &down.name));
@@ -39,6 +40,13 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         }
         let guard = guards.get(one.name.as_str()).filter(|_| one.how == How::NotPromoted);
         let mut problem = guard.map_or_else(|| described(seen, one), Guard::outage);
+        if guard.is_none()
+            && let Some(Remedy { purpose, command }) = score_by_hand(seen, now, one)
+        {
+            problem = problem
+                .advised(as_advice(&purpose))
+                .helped_by(CommandLine::already_quoted(command));
+        }
         // After a failure, the advice to fix its cause matters more than the command.
         problem.has_untried_remedy = one.how == How::Stopped && !is_failure(&one.cause);
         if problem.has_untried_remedy
@@ -63,6 +71,13 @@ pub(super) fn add(seen: &Seen<'_>, overview: &mut Overview) {
         }
         overview.problems.push(problem);
     }
+}
+
+/// The remedy of a clone that only its promotion scores keep from having a primary.
+fn score_by_hand(seen: &Seen<'_>, now: Timestamp, down: &Down) -> Option<Remedy> {
+    let id = seen.explainer.find_resource(&down.name).ok();
+    let id = id.filter(|_| down.how == How::NotPromoted)?;
+    replicas::remedy(seen.cib, seen.cluster, id, now)
 }
 
 /// Whether a resource has not been stopped yet, and works on a node that is there.

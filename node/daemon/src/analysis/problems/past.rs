@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lockstep_engine::value::Score;
 use lockstep_model::cluster::event::{Event, What, cut_exit_reason};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::records::FencingRecord;
@@ -26,6 +27,8 @@ pub struct Past {
     untried: BTreeSet<String>,
     /// Failed operations, oldest first.
     failures: Vec<FailedOperation>,
+    /// Since when each promotion score is negative or missing, by its node and name.
+    barred: BTreeMap<(String, String), i64>,
     /// Repeated fencings by node.
     loops: BTreeMap<String, FencingLoop>,
     /// The resources whose starts are under way. The CIB does not show them yet.
@@ -96,8 +99,10 @@ impl Past {
     ) -> Self {
         let (fencings, author) =
             (cluster.fencings().iter(), cluster.changelog().author_of_rollout());
+        let events = Vec::from_iter(events);
         Self {
             now,
+            barred: barred_scores(&events),
             fencings: fencings.map(|record| (record.clone(), cluster.before(record))).collect(),
             untried: cluster
                 .nodes()
@@ -105,7 +110,7 @@ impl Past {
                 .filter(|node| !cluster.failed_fencings().contains_key(*node))
                 .cloned()
                 .collect(),
-            failures: events.filter_map(FailedOperation::of).collect(),
+            failures: events.into_iter().filter_map(FailedOperation::of).collect(),
             loops: loops_of(cluster),
             being_started: cluster.being_started(),
             needs_no_unfencing: cluster
@@ -246,6 +251,10 @@ impl Past {
         self.loops.get(node).cloned()
     }
 
+    pub(super) fn barred_since(&self, attribute: &(String, String)) -> Option<i64> {
+        self.barred.get(attribute).copied()
+    }
+
     /// When the first of the latest `count` failures of an operation on a node happened.
     pub(super) fn first_failure(&self, key: &str, node: &str, count: u64) -> Option<i64> {
         let nth = usize::try_from(count.checked_sub(1)?).ok()?;
@@ -253,6 +262,23 @@ impl Past {
         let mut same = failures.filter(|failure| failure.key == key && failure.node == node);
         same.nth(nth).map(|failure| failure.at)
     }
+}
+
+fn barred_scores(events: &[&Event]) -> BTreeMap<(String, String), i64> {
+    let mut barred = BTreeMap::new();
+    for event in events {
+        let What::Attribute { node, name, value } = &event.what else { continue };
+        if !name.starts_with("master-") {
+            continue;
+        }
+        let attribute = (node.clone(), name.clone());
+        if value.as_deref().and_then(Score::parse).is_none_or(Score::is_negative) {
+            barred.entry(attribute).or_insert(event.at);
+        } else {
+            barred.remove(&attribute);
+        }
+    }
+    barred
 }
 
 fn forget_exit_reason(cause: &mut FencingCause) {

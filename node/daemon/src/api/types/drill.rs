@@ -43,7 +43,7 @@ pub struct Drill {
     pub steps: Vec<DrillStep>,
 }
 
-/// A service that does not come back.
+/// A service that does not come back, or that loses its last sound replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LostService {
     pub service: String,
@@ -53,6 +53,9 @@ pub struct LostService {
     pub expendable: bool,
     /// Whether the cluster leaves it alone, for example during maintenance.
     pub unmanaged: bool,
+    /// Whether it keeps a primary, and only has replicas that its agent bars from promotion. Writes may wait then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unreplicated: bool,
 }
 
 /// The interruption of a service.

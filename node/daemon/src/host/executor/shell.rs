@@ -95,7 +95,7 @@ pub enum StartError {
     /// The cluster has removed this node.
     #[error(
         "this node was removed from the cluster: `lockstep cluster join` makes this machine a node again, once its \
-         data folder and configuration file are moved away"
+         data folder (by default /var/lib/lockstep) and configuration file are moved away"
     )]
     Removed,
     /// The cluster has fenced this node, and started its services elsewhere.

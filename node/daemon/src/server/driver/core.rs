@@ -412,7 +412,7 @@ impl Core {
             Effect::TwoMachines { node } => tracing::error!(
                 node,
                 "two machines say that they are this node, and the second one gets nothing to do: \
-                 remove its data folder, and have it join under a name of its own"
+                 remove its /var/lib/lockstep, and have it join under a name of its own"
             ),
             Effect::WithoutQuorum(fate) => {
                 let has_watchdog = self.watchdog.as_ref().is_some_and(SelfFencing::is_in_use);

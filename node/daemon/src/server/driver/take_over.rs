@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use lockstep_base::text::listed;
+use lockstep_base::text::{listed, some_of};
 use lockstep_consensus::group::Rejection;
 use lockstep_consensus::group::takeover::{NoTakeOver, Prepared};
 use lockstep_consensus::runtime::{Handle, ProposeError};
 use lockstep_consensus::types::NodeId;
 use lockstep_engine::parse::Document;
+use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::view::left_behind;
 use lockstep_model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
+use tokio::task::spawn_blocking;
 
 use super::core::Core;
 use super::handle::{CoreHandle, Message};
 use super::membership::Membership;
+use crate::analysis::drill::lost_in_take_over;
 use crate::host::fabric::peer_request::PeerRequest;
 
 /// Time limit for a controller to take over. After that, it cannot.
@@ -127,7 +130,11 @@ impl Membership {
             let left = self.core.ask(|view| left_running(view.cluster().cib())).await;
             let connected = self.core.ask(|view| view.connected()).await.unwrap_or_default();
             let fences_storage = self.core.ask(|view| view.cluster().fences_storage()).await;
+            let state = self.core.ask(|view| (view.cluster().cib().clone(), view.time())).await;
+            let remaining = connected.iter().chain(names.get(&self.me())).cloned().collect();
+            let predict = move || state.map(|(cib, now)| staying_down(cib, &remaining, now));
             return Err(NotByHand::Unsafe {
+                down: spawn_blocking(predict).await.ok().flatten().unwrap_or_default(),
                 storage: if fences_storage == Some(true) { REBOOT_FIRST } else { "" },
                 missing: missing.join(", "),
                 left: left.unwrap_or_default(),
@@ -153,10 +160,10 @@ pub(crate) enum NotByHand {
     #[error(
         "whatever the others decided without this controller is lost. And if one of them still runs ({missing}), \
          services run twice, and their data may be destroyed. {left}They may also have started services on \
-         machines that this controller does not know. Connected to it: {connected}. {storage}Make sure that all other \
+         machines that this controller does not know. Connected to it: {connected}. {down}{storage}Make sure that all other \
          machines of the cluster are off and stay off, and confirm with --force"
     )]
-    Unsafe { missing: String, left: String, connected: String, storage: &'static str },
+    Unsafe { missing: String, left: String, connected: String, down: String, storage: &'static str },
     /// The group refuses.
     #[error("this controller cannot take over: {0}")]
     Refused(String),
@@ -168,6 +175,17 @@ fn left_running(cib: &Document) -> String {
     let sentences = all.chunk_by(|one, other| one.node == other.node).map(|here| {
         let services = listed(&Vec::from_iter(here.iter().map(|it| it.service.to_owned())));
         format!("{} may still run {services}, although Lockstep has ended there. ", here[0].node)
+    });
+    sentences.collect()
+}
+
+/// A sentence for each reason why services would not come back on the remaining nodes.
+fn staying_down(cib: Document, remaining: &BTreeSet<String>, now: Timestamp) -> String {
+    let mut lost = lost_in_take_over(cib, remaining, now).unwrap_or_default();
+    lost.retain(|it| !it.unreplicated);
+    let sentences = lost.chunk_by(|one, other| one.why == other.why).map(|alike| {
+        let services = some_of(&Vec::from_iter(alike.iter().map(|it| it.service.clone())));
+        format!("{services} would stay down: {}. ", alike[0].why)
     });
     sentences.collect()
 }

@@ -26,8 +26,8 @@ use super::{history, versions};
 use crate::analysis::drill;
 use crate::analysis::drill::impact::Impact;
 use crate::analysis::drill::reserve::{DrillPolicy, PATIENCE};
-use crate::analysis::problems::capacity;
 use crate::analysis::problems::{Problem, problems};
+use crate::analysis::problems::{capacity, replicas};
 use crate::analysis::remedies::prove;
 use crate::api::types::{
     AttributeRequest, ConfigText, DrillConditions, Explained, PlannedGraph, Preview, Supposed,
@@ -277,7 +277,8 @@ fn explained(cib: &Document, now: Timestamp, about: &About) -> Result<String, St
             let until = thread_time() + PATIENCE;
             let proof = prove(cib, now, name, &|| thread_time() < until);
             let for_room = capacity::remedies(&cluster, &explainer, id);
-            explained.remedies = [for_room, proof.remedies(explained.remedies)].concat();
+            let by_hand = Vec::from_iter(replicas::remedy(cib, &cluster, id, now));
+            explained.remedies = [for_room, by_hand, proof.remedies(explained.remedies)].concat();
             Ok(explained.text())
         }
         (None, Some(node)) => Ok(explainer.node(node).text()),

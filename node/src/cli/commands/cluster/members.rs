@@ -178,7 +178,7 @@ pub(super) fn take_over(arguments: &TakeOver) -> Outcome {
     let id = answer.controller;
     if arguments.force {
         output::remark(
-            "warning: keep the other controllers off the network until their data folders are deleted: \
+            "warning: keep the other controllers off the network until their /var/lib/lockstep is deleted: \
              together they could form a second cluster, and run all services twice",
         );
     }

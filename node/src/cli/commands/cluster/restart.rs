@@ -118,7 +118,7 @@ fn announcement(
     };
     // The machine whose turn it is gets its replicas back before the next one leaves.
     let checked = nodes.iter().filter(|_| !progress.keeps_standby);
-    let warnings = checked.filter_map(|node| last_replica(&status.resources, cib, node));
+    let warnings = checked.filter_map(|node| last_replica(cib, node, Live::now()));
     warnings.map(|warning| format!("warning: {warning}\n")).chain([plan]).collect()
 }
 

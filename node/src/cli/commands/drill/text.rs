@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_daemon::analysis::drill::{duration_text, listed, reserve};
-use lockstep_daemon::api::types::{Drill, DrillKind, Outage};
+use lockstep_daemon::api::types::{Drill, DrillKind, LostService, Outage};
 use lockstep_engine::rearrange::Migration;
 
 use crate::cli::shared::output;
@@ -114,8 +114,12 @@ fn losses(drill: &Drill) -> Vec<String> {
         .map(|lost| {
             let names = listed(lost.iter().map(|lost| &lost.service));
             let accepted = if lost[0].expendable { " (expendable)" } else { "" };
-            let verb = if lost.len() == 1 { "stays" } else { "stay" };
-            format!("{names}{accepted} {verb} down: {}", lost[0].why)
+            let fate = match lost {
+                [LostService { unreplicated: true, .. }, ..] => "will have no sound replica",
+                [_] => "stays down",
+                _ => "stay down",
+            };
+            format!("{names}{accepted} {fate}: {}", lost[0].why)
         })
         .collect()
 }

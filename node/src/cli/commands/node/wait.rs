@@ -50,9 +50,7 @@ pub(super) fn run(Args { node, spare, timeout, target }: &Args) -> Outcome {
     bar.finish_and_clear();
     if *spare {
         let cib = live.cib()?;
-        if let Some(warning) =
-            last_replica(&live.status()?.resources, &cib, &find_node(&cib, node)?)
-        {
+        if let Some(warning) = last_replica(&cib, &find_node(&cib, node)?, Live::now()) {
             output::remark(&format!("warning: {warning}"));
         }
     }

@@ -22,7 +22,11 @@ impl Play<'_> {
     /// For agents that set a score only when they start, or when the promoted instance is gone.
     pub(super) fn assume_promotion_scores(&mut self) {
         for service in self.services.iter().filter(|service| service.is_down()) {
-            for (node, resource) in service.instances.keys() {
+            let barred = self.baseline.barred.get(&service.name);
+            let instances = service.instances.keys();
+            for (node, resource) in
+                instances.filter(|it| barred.is_none_or(|on| !on.contains(&it.0)))
+            {
                 let name = format!("master-{resource}");
                 if score(self.sandbox.cluster().cib(), node, &name).is_none() {
                     self.sandbox.set_attribute(node, &name, Some("1"));

@@ -25,20 +25,32 @@ impl Play<'_> {
         }
     }
 
-    fn lost(&self) -> Vec<LostService> {
+    pub(super) fn lost(&self) -> Vec<LostService> {
         // Reasons cost another run of the engine.
         let problems =
             LazyCell::new(|| overview(self.sandbox.cluster().cib(), self.now(), &Past::default()));
-        let lost = self.services.iter().filter(|service| service.is_down());
-        lost.map(|service| LostService {
-            service: service.name.clone(),
-            why: self
-                .reason_outside_of_engine(service)
-                .unwrap_or_else(|| self.reason_of_engine(service, &problems)),
-            expendable: service.expendable,
-            unmanaged: service.unmanaged,
-        })
-        .collect()
+        let lost = self.services.iter().filter_map(|service| {
+            let why = if service.is_down() {
+                self.reason_outside_of_engine(service)
+                    .unwrap_or_else(|| self.reason_of_engine(service, &problems))
+            } else {
+                self.why_last_replica_is_lost(service)?
+            };
+            Some(LostService {
+                service: service.name.clone(),
+                why,
+                expendable: service.expendable,
+                unmanaged: service.unmanaged,
+                unreplicated: !service.is_down(),
+            })
+        });
+        lost.collect()
+    }
+
+    fn why_last_replica_is_lost(&self, service: &Service) -> Option<String> {
+        let why = self.baseline.why_unreplicated(service)?;
+        let before = self.baseline.services.named(&service.name)?;
+        self.baseline.why_unreplicated(before).is_none().then_some(why)
     }
 
     /// A service that had a place does not look as if its machine was lost.
