@@ -95,6 +95,7 @@ impl StartUp {
         let mut saved = Ok(());
         if let Some(file) = self.file.as_ref().filter(|_| !matches!(self.found, Found::Own)) {
             let Some((used, unused)) = self.agree(file, &core, &membership).await else { return };
+            pass_version_of_empty_file(&core).await;
             if let Found::Foreign(foreign) = &self.found {
                 saved = may_block(|| file.withdraw(&foreign.bytes, unused));
             }
@@ -210,6 +211,16 @@ impl State {
             return Unused::Same;
         }
         Unused::of(&foreign.offered, used)
+    }
+}
+
+/// Takes a new cluster beyond the version 0.1, which pcs gives to an empty file. Puppet's module only copies the CIB to a
+/// file of another version, and a new cluster of Pacemaker has a higher one.
+async fn pass_version_of_empty_file(core: &CoreHandle) {
+    let is_first = |state: &State| state.epoch == Epoch { admin: 0, epoch: 1 };
+    if let Some(state) = State::ask(core).await.filter(is_first) {
+        // A refusal means that another controller was first.
+        let _ = core.submit(state.replaced_by(&state.cib)).await;
     }
 }
 
