@@ -107,3 +107,11 @@ pub(super) fn parse<P: Parser>(
     // That was all that was asked for.
     Err(Failure::new(Exit::Ok, ""))
 }
+
+/// Whether the command line of the calling program has these words, in this order.
+pub(super) fn caller_has(wanted: &[&str]) -> bool {
+    let parent = std::os::unix::process::parent_id();
+    let line = std::fs::read(format!("/proc/{parent}/cmdline")).unwrap_or_default();
+    let mut words = line.split(|byte| *byte == 0);
+    wanted.iter().all(|wanted| words.any(|word| word == wanted.as_bytes()))
+}

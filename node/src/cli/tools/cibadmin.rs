@@ -16,7 +16,7 @@ use lockstep_model::edit::object::{self, NotDone};
 use md5::{Digest as _, Md5};
 
 use super::answer::Answer;
-use super::call::Common;
+use super::call::{Common, caller_has};
 use super::place::Place;
 use crate::cli::shared::cib_file::{self, Source};
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -264,7 +264,7 @@ fn first(found: &[ElementId]) -> Result<ElementId, Failure> {
 /// Changes the configuration. What only the cluster's status would be changed by is refused:
 /// controllers write there what they observe.
 fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> Outcome {
-    let store = arguments.place.store()?.insisting(arguments.force);
+    let store = arguments.place.store()?.insisting(arguments.force || is_forced_by_pcs());
     let is_cluster = store.cluster().is_some();
     let changed = store.change(|cib| {
         let before = is_cluster.then(|| cib.clone());
@@ -287,6 +287,12 @@ fn change(arguments: &Args, mut edit: impl FnMut(&mut Document) -> Outcome) -> O
         notes::remark_in("the configuration", &changed.notes);
     }
     Ok(())
+}
+
+/// Whether the caller is `pcs resource create` or `update` with `--force`. pcs does not pass that option on.
+fn is_forced_by_pcs() -> bool {
+    caller_has(&["--force"])
+        && (caller_has(&["resource", "create"]) || caller_has(&["resource", "update"]))
 }
 
 fn changes_status_only(before: &Document, after: &Document) -> bool {

@@ -20,7 +20,7 @@ use lockstep_daemon::host::founding::origin::Origin;
 use lockstep_daemon::server::daemon::copies::{self, Voter};
 use lockstep_model::cluster::status;
 
-use super::call::About;
+use super::call::{About, caller_has};
 use super::place::Place;
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::failure::{Failure, Outcome};
@@ -221,10 +221,7 @@ pub(super) fn daemon(arguments: &Daemon) -> Outcome {
 /// the cluster shall continue without what they decided last ([`map`]). pcs makes the same call for `stonith confirm`, which
 /// must not take that risk, so only its command line tells the two apart.
 pub(super) fn is_called_to_unblock() -> bool {
-    let parent = std::os::unix::process::parent_id();
-    let line = std::fs::read(format!("/proc/{parent}/cmdline")).unwrap_or_default();
-    let mut words = line.split(|byte| *byte == 0);
-    words.any(|word| word == b"quorum") && words.any(|word| word == b"unblock")
+    caller_has(&["quorum", "unblock"])
 }
 
 fn refuse(instead: &str) -> Outcome {

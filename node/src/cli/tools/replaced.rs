@@ -11,6 +11,11 @@ const UNIT: &str = "use `systemctl start lockstep` and `systemctl stop lockstep`
 const TABLE: &[(&str, &str, &str)] = &[
     ("cibadmin", "-b --no-bcast", "every change is replicated. Try one on a copy with crm_shadow"),
     ("cibadmin", "--extended-version", "use `pacemakerd --features`"),
+    (
+        "cibadmin",
+        "--update-status",
+        "only the cluster writes its status. Change a device with `lockstep resource update`",
+    ),
     ("crm_attribute", "--inhibit-policy-engine", "use `attrd_updater --private`"),
     ("crm_diff", "-s --stdin", "give - as the name of a file"),
     (
