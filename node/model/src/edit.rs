@@ -8,6 +8,7 @@ pub mod constrain;
 pub mod create;
 pub mod defaults;
 pub mod difference;
+pub mod foundations;
 pub mod group;
 pub mod hold;
 pub mod id;
