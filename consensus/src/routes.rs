@@ -4,8 +4,10 @@
 //! each of them. The application learns these addresses, and finds out which of them work.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use socket2::SockRef;
@@ -29,14 +31,29 @@ pub struct Route {
     pub is_down: bool,
 }
 
+/// Chooses the address from which connections leave this machine. The kernel may choose one that is about to move away.
+pub trait Source: Debug + Send + Sync {
+    /// `None` leaves the choice to the kernel.
+    fn towards(&self, peer: IpAddr) -> Option<IpAddr>;
+}
+
 /// The routes of each member that has several, by its address in the log. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct Routes(watch::Sender<BTreeMap<String, Vec<Route>>>);
+pub struct Routes {
+    all: watch::Sender<BTreeMap<String, Vec<Route>>>,
+    source: Option<Arc<dyn Source>>,
+}
 
 impl Routes {
+    /// The same routes, whose connections leave from the addresses that `source` chooses.
+    #[must_use]
+    pub fn leaving_from(self, source: impl Source + 'static) -> Self {
+        Self { source: Some(Arc::new(source)), ..self }
+    }
+
     /// Sets all addresses of a member, the preferred one first.
     pub fn set(&self, member: &str, addresses: &[SocketAddr]) {
-        self.0.send_modify(|all| {
+        self.all.send_modify(|all| {
             let known = all.remove(member).unwrap_or_default();
             let route = |&address| Route {
                 address,
@@ -50,7 +67,7 @@ impl Routes {
 
     /// Records the state of one of a member's routes.
     pub fn report(&self, member: &str, route: Route) {
-        self.0.send_if_modified(|all| {
+        self.all.send_if_modified(|all| {
             let mut known = all.get_mut(member).into_iter().flatten();
             let known = known.find(|known| known.address == route.address);
             known.is_some_and(|known| std::mem::replace(known, route) != route)
@@ -59,18 +76,22 @@ impl Routes {
 
     /// The routes to a member; none if it has a single address.
     pub fn to(&self, member: &str) -> Vec<Route> {
-        self.0.borrow().get(member).cloned().unwrap_or_default()
+        self.all.borrow().get(member).cloned().unwrap_or_default()
     }
 
     /// The addresses of all members that have several.
     pub fn addresses(&self) -> BTreeMap<String, Vec<SocketAddr>> {
         let addresses = |routes: &[Route]| routes.iter().map(|route| route.address).collect();
-        self.0.borrow().iter().map(|(member, routes)| (member.clone(), addresses(routes))).collect()
+        self.all
+            .borrow()
+            .iter()
+            .map(|(member, routes)| (member.clone(), addresses(routes)))
+            .collect()
     }
 
     /// Waits until the routes to a member meet a condition.
     pub async fn wait_for(&self, member: &str, is_met: impl Fn(&[Route]) -> bool) {
-        let mut all = self.0.subscribe();
+        let mut all = self.all.subscribe();
         // Never fails: `self` is the sender.
         let _ = all.wait_for(|all| is_met(all.get(member).map_or(&[], Vec::as_slice))).await;
     }
@@ -93,6 +114,14 @@ impl Routes {
         self.connect_with(member, None).await
     }
 
+    /// Connects on one route, with packets of full size.
+    ///
+    /// # Errors
+    /// If that route fails. The caller sets the time limit.
+    pub async fn connect_at(&self, address: SocketAddr) -> io::Result<TcpStream> {
+        self.open(address, None).await
+    }
+
     async fn connect_with(
         &self,
         member: &str,
@@ -102,7 +131,7 @@ impl Routes {
         if routes.is_empty() {
             let mut failure = io::ErrorKind::AddrNotAvailable.into();
             for address in names::resolve(member).await? {
-                match open(address, segment_bytes).await {
+                match self.open(address, segment_bytes).await {
                     Ok(stream) => return Ok(stream),
                     Err(error) => failure = error,
                 }
@@ -112,9 +141,10 @@ impl Routes {
         routes.sort_by_key(|route| route.is_down);
         let mut attempts = JoinSet::new();
         for (turn, route) in (0..).zip(routes) {
+            let routes = self.clone();
             attempts.spawn(async move {
                 tokio::time::sleep(HEAD_START * turn).await;
-                open(route.address, segment_bytes).await
+                routes.open(route.address, segment_bytes).await
             });
         }
         let mut failure = io::ErrorKind::NotConnected.into();
@@ -126,16 +156,20 @@ impl Routes {
         }
         Err(failure)
     }
-}
 
-/// The limit on segments is part of the handshake, so it holds for both ends.
-async fn open(address: SocketAddr, segment_bytes: Option<u32>) -> io::Result<TcpStream> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    if let Some(bytes) = segment_bytes {
-        // Some sandboxes lack this option, and an ordinary connection is better than none.
-        let _ = SockRef::from(&socket).set_tcp_mss(bytes);
+    /// The limit on segments is part of the handshake, so it holds for both ends.
+    async fn open(&self, address: SocketAddr, segment_bytes: Option<u32>) -> io::Result<TcpStream> {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        if let Some(bytes) = segment_bytes {
+            // Some sandboxes lack this option, and an ordinary connection is better than none.
+            let _ = SockRef::from(&socket).set_tcp_mss(bytes);
+        }
+        if let Some(source) = self.source.as_ref().and_then(|it| it.towards(address.ip())) {
+            // The same holds for an address that the kernel has not confirmed yet.
+            let _ = socket.bind(SocketAddr::new(source, 0));
+        }
+        socket.connect(address).await
     }
-    socket.connect(address).await
 }
 
 /// Whether a connection should leave the address that it uses: that route is down, and another one is not.
@@ -173,6 +207,29 @@ mod tests {
         let (far, _) = listener.accept().await.expect("it is connected");
         for end in [near, far] {
             assert!(SockRef::from(&end).tcp_mss().expect("it is open") <= SMALL_SEGMENT_BYTES);
+        }
+    }
+
+    #[tokio::test]
+    async fn every_connection_leaves_from_the_chosen_address() {
+        #[derive(Debug)]
+        struct Fixed(IpAddr);
+        impl Source for Fixed {
+            fn towards(&self, _: IpAddr) -> Option<IpAddr> {
+                Some(self.0)
+            }
+        }
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let (address, own) = (listener.local_addr().expect("it is bound"), [127, 0, 0, 7].into());
+        let routes = Routes::default().leaving_from(Fixed(own));
+        routes.set("n2", &[address, address]);
+        for stream in [
+            routes.connect(&address.to_string()).await,
+            routes.connect("n2").await,
+            routes.connect_with_large_packets("n2").await,
+            routes.connect_at(address).await,
+        ] {
+            assert_eq!(stream.and_then(|it| it.local_addr()).expect("it listens").ip(), own);
         }
     }
 

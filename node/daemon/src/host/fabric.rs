@@ -10,6 +10,7 @@ pub mod address_book;
 mod frame;
 mod link;
 pub(crate) mod peer_request;
+pub(crate) mod source;
 #[cfg(test)]
 mod tests;
 

@@ -66,6 +66,11 @@ impl Executor {
         Some(Operation { resource: new.to_owned(), ..probe })
     }
 
+    /// A probe for each service that runs here, with the parameters of its start.
+    pub fn probes_of_running(&self) -> impl Iterator<Item = Operation> {
+        self.holdings.running().filter_map(|(resource, _)| self.holdings.question(&resource))
+    }
+
     /// All jobs that run or wait.
     pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
         let waiting = self.lanes.values().flat_map(|lane| &lane.waiting);

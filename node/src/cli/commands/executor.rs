@@ -50,6 +50,7 @@ fn run_executor(arguments: &Args) -> Outcome {
         cluster: config.cluster.clone(),
         folder: config.executor_dir(),
         controllers: config.controllers.iter().map(|c| c.address.to_string()).collect(),
+        own_address: config.controller().map(|own| own.address),
         files: Files::of_config(&config),
         site: Site::of(&config, program),
         heartbeat: config.heartbeat(),

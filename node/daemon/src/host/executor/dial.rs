@@ -16,6 +16,7 @@ use super::relay::Relay;
 use super::shell::Event;
 use crate::host::blocking::may_block;
 use crate::host::fabric::address_book::{ANNOUNCEMENT, AddressBook};
+use crate::host::fabric::source::Sources;
 use crate::host::fabric::{
     self, FromController, GreetingError, Heartbeat, Hello, Link, ToController,
 };
@@ -62,10 +63,15 @@ pub(super) struct Dialers {
 
 impl Dialers {
     /// Dials those in the configuration, and where they were last.
-    pub(super) fn begin(dialling: Dialling, list: PathBuf, configured: Vec<String>) -> Self {
+    pub(super) fn begin(
+        dialling: Dialling,
+        list: PathBuf,
+        configured: Vec<String>,
+        sources: Sources,
+    ) -> Self {
         let mut dialers = Self {
             dialling,
-            links: AddressBook::open(list.parent().unwrap_or(&list)),
+            links: AddressBook::open(list.parent().unwrap_or(&list)).leaving_from(sources),
             list,
             directory: Directory::new(configured),
             ended: broadcast::Sender::new(MAX_ENDED),

@@ -5,6 +5,7 @@
 //! but their starts fail ([`super::store`]).
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,6 +45,7 @@ use crate::host::agent::{Agents, BootHold, Site, bundled};
 use crate::host::blocking::may_block;
 use crate::host::config::addresses::EXECUTOR_LIST;
 use crate::host::fabric::peer_request::{CapacityReport, PeerRequest};
+use crate::host::fabric::source::Sources;
 use crate::host::fabric::{Greeter, Heartbeat, Hello, ToController};
 use crate::host::security::SecurityError;
 use crate::host::security::files::Files;
@@ -69,6 +71,8 @@ pub struct ExecutorSettings {
     pub folder: PathBuf,
     /// Addresses of some controllers to begin with, as `host:port`.
     pub controllers: Vec<String>,
+    /// The address of this machine's controller, if it has one.
+    pub own_address: Option<SocketAddr>,
     /// This node's certificate and key.
     pub files: Files,
     /// This node, for its agents.
@@ -368,6 +372,7 @@ struct Shell {
     running: BTreeMap<RunId, Cancel>,
     connections: BTreeMap<ConnectionId, Outlet>,
     dialers: Dialers,
+    sources: Sources,
     /// What new connections begin with.
     hello: watch::Sender<Hello>,
     files: Files,
@@ -392,7 +397,10 @@ impl Shell {
         credentials: Arc<Credentials>,
         events: mpsc::Sender<Event>,
     ) -> Self {
-        let ExecutorSettings { cluster, folder, controllers, files, site, heartbeat } = settings;
+        let ExecutorSettings { cluster, folder, controllers, own_address, files, site, heartbeat } =
+            settings;
+        let sources = Sources::new(watch::Sender::new(Vec::from_iter(own_address)));
+        core.probes_of_running().for_each(|probe| sources.avoid(&probe));
         let (hello, hello_watch) = watch::channel(Hello { cluster, greeter: greeter(&core) });
         let certificates = Certificates {
             node: site.node.clone(),
@@ -429,7 +437,13 @@ impl Shell {
             clock,
             running: BTreeMap::new(),
             connections: BTreeMap::new(),
-            dialers: Dialers::begin(dialling, folder.join(EXECUTOR_LIST), controllers),
+            dialers: Dialers::begin(
+                dialling,
+                folder.join(EXECUTOR_LIST),
+                controllers,
+                sources.clone(),
+            ),
+            sources,
             hello,
             files,
             unconnected,
@@ -528,6 +542,7 @@ impl Shell {
     }
 
     fn start(&mut self, start: StartRun) {
+        self.sources.avoid(&start.operation);
         self.watcher.run_begins(&start);
         let force = self.watcher.force_for(&start.operation);
         let is_held = self.core.may_run(&start.operation.resource);

@@ -12,6 +12,7 @@ use lockstep_consensus::durable::{self, Access};
 use lockstep_consensus::routes::Routes;
 use tokio::sync::{mpsc, watch};
 
+use super::source::Sources;
 use super::{Answer, FromController};
 
 /// Greatest number of links of one machine, as in Corosync.
@@ -57,6 +58,11 @@ impl AddressBook {
             routes.set(&controller, &addresses);
         }
         Self { routes, file: Arc::new(Mutex::new(file)) }
+    }
+
+    /// The same book, whose connections leave from lasting addresses.
+    pub(crate) fn leaving_from(self, sources: Sources) -> Self {
+        Self { routes: self.routes.leaving_from(sources), ..self }
     }
 
     /// Records an announcement, whose first address is the one by which the controller is known.

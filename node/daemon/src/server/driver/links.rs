@@ -6,7 +6,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use lockstep_consensus::names;
 use lockstep_consensus::routes::Route;
 use lockstep_consensus::types::NodeId;
 use tokio::sync::watch;
@@ -17,6 +16,7 @@ use super::proposer::{Dialling, RECONNECT, connect};
 use crate::api::types::{ControllerLinks, LinkText};
 use crate::host::fabric::Heartbeat;
 use crate::host::fabric::address_book::AddressBook;
+use crate::host::fabric::source::Sources;
 
 /// The addresses of this controller and of the others.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +27,8 @@ pub(crate) struct Links {
 
 impl Links {
     pub(crate) fn new(first: SocketAddr, further: &[SocketAddr], others: AddressBook) -> Self {
-        Self { own: watch::Sender::new([&[first], further].concat()), others }
+        let own = watch::Sender::new([&[first], further].concat());
+        Self { others: others.leaving_from(Sources::new(own.clone())), own }
     }
 
     /// Replaces all addresses of this controller but the first.
@@ -57,7 +58,7 @@ async fn watch_one(id: NodeId, controller: String, address: SocketAddr, dialling
     // Less patient than the connections in use, so that those can move before they end.
     let heartbeat = Heartbeat { silence: dialling.heartbeat.silence * 3 / 5, ..dialling.heartbeat };
     loop {
-        if let Ok(mut link) = connect(id, names::connect(address), heartbeat, &dialling).await {
+        if let Ok(mut link) = connect(id, routes.connect_at(address), heartbeat, &dialling).await {
             tracing::info!(controller = id, %address, "a link is up");
             routes.report(&controller, Route { address, is_down: false });
             while link.receive.recv().await.is_some() {}
