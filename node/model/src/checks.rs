@@ -158,6 +158,10 @@ pub enum Verdict {
     StartsAtBoot {
         unit: String,
     },
+    /// The timer would start, but it would repeat a run that another node has done.
+    CatchesUp {
+        unit: String,
+    },
     /// The service would start, but it is promotable, and lacks the notifications that its agent takes.
     LacksNotifications,
     /// The fence device works, but not for this target.

@@ -94,6 +94,8 @@ pub struct Effects {
     /// Records to write; they must be durable before anything else if [`Record::is_urgent`] holds
     /// for any.
     pub records: Vec<Record>,
+    /// Services that have got new names, each as its old name and its new one.
+    pub renames: Vec<(String, String)>,
     /// Runs to kill after that. Each still has to end with [`Input::Ended`].
     pub kills: Vec<RunId>,
     /// Runs to start after that.

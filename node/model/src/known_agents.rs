@@ -181,6 +181,7 @@ const AGENTS: &[(&str, &[Fact])] = &[
     ),
     ("podman", CONTAINER),
     ("rabbitmq-cluster", &[StateUnderName]),
+    ("rabbitmq-server-ha", &[StateUnderName]),
     (
         "redis",
         &[

@@ -85,6 +85,20 @@ booted web
 lockstep resource delete web --force
 unset 'guests[-1]'
 
+say "a guest is saved and restored while it is paused"
+define shop 1 16
+mkdir "$shared/saved"
+add_guest shop snapshot=/srv/vm/saved force_stop=false
+booted shop
+on "$(hosts_of shop)" virsh -q suspend shop
+lockstep resource disable shop --wait
+lockstep resource enable shop --wait
+await status_says 'shop is paused on n.: .*restored'
+says n1 'no failures' lockstep resource log shop || fail "$(lockstep resource log shop)"
+lockstep resource delete shop --force
+unset 'guests[-1]'
+: >"$shared/boots"
+
 say "the target of a post-copy migration loses its guest"
 define mail 1 16
 # Without force_stop, the agent waits for a shutdown that a frozen guest cannot carry out.

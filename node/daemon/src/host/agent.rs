@@ -21,6 +21,7 @@ pub mod process;
 mod redaction;
 mod reload;
 pub mod remote;
+mod result;
 pub mod secrets;
 mod stand_in;
 mod systemd;
@@ -42,8 +43,9 @@ pub(crate) use check::Activity;
 pub use fence::standard_input;
 pub use metadata::{Metadata, MetadataError};
 pub(crate) use ocf::BUNDLED_PROVIDER;
-pub use ocf::read_result;
 pub(crate) use ocf::variables_of_order;
+pub use result::read_result;
+pub(crate) use result::with_reason_in;
 pub use systemd::BootHold;
 pub(crate) use systemd::scope_name;
 
@@ -297,6 +299,16 @@ impl Agents {
     /// Moves a daemon that another manager has started into a scope of its resource. Returns whether that has worked.
     pub async fn adopt(&self, resource: &str, daemon: Process) -> bool {
         self.systemd.adopt(resource, daemon).await
+    }
+
+    /// Has a shutdown of the machine leave the scope of a login session alone until Lockstep has ended.
+    pub(crate) async fn order_session(&self, scope: &str) {
+        self.systemd.order_session(scope).await;
+    }
+
+    /// Gives the scopes and the log file of a running service its new name.
+    pub(crate) async fn rename(&self, old: &str, new: &str) {
+        tokio::join!(self.systemd.rename_scopes(old, new), self.ocf.rename_log(old, new));
     }
 
     /// Kills the processes of a resource: those of its unit, or those that its agent has started.

@@ -25,9 +25,12 @@ impl Executor {
         self.roles.insert(resource.clone(), role);
     }
 
-    /// Whether the latest result of a resource has shown a primary.
-    pub fn is_promoted(&self, resource: &str) -> bool {
-        self.roles.get(resource) == Some(&KnownRole::Promoted)
+    /// The answer of a probe that finds a resource in the role of its latest result. `None` if no result has told.
+    pub fn code_of_role(&self, resource: &str) -> Option<ResultCode> {
+        self.roles.get(resource).map(|role| match role {
+            KnownRole::Promoted => ResultCode::RUNNING_PROMOTED,
+            KnownRole::Unpromoted => ResultCode::OK,
+        })
     }
 
     /// The known roles, including those that orders under way may bring about.

@@ -293,8 +293,12 @@ impl Executor {
         let report = self.report(order.key, false, what, outcome, out);
         self.holdings.note(order, &report);
         if let Some(new) = order.new_name() {
-            let role = self.roles.remove(order.work.resource()).filter(|_| new != RELEASED);
-            self.roles.extend(role.map(|role| (new.to_owned(), role)));
+            let old = order.work.resource();
+            let role = self.roles.remove(old);
+            if new != RELEASED {
+                self.roles.extend(role.map(|role| (new.to_owned(), role)));
+                out.renames.push((old.to_owned(), new.to_owned()));
+            }
         }
         self.settle_arrival(order, report.outcome.code);
         self.ledger.insert(order.key, KnownOrder::Done(report));

@@ -8,7 +8,7 @@ use lockstep_base::exit::Exit;
 use lockstep_base::machine::host_name;
 use lockstep_daemon::host::agent::process::{self, Ended};
 use lockstep_daemon::host::agent::{
-    Agents, Callbacks, Metadata, MetadataError, Run, Services, Site,
+    Agents, Callbacks, Metadata, MetadataError, Run, Services, Site, read_result,
 };
 use lockstep_daemon::host::config::AgentSettings;
 use lockstep_engine::spelling::nearest;
@@ -127,7 +127,10 @@ pub(crate) fn act(mut operation: Operation, timeout: Duration) -> Result<Acted, 
     let finished = runtime(1)?.block_on(process::run_verbatim(invocation, |_| ()));
     let code = match &finished.ended {
         Ended::Exited(status) => status.code(),
-        Ended::TimedOut => return Err(Failure::new(Exit::Timeout, "the agent timed out")),
+        Ended::TimedOut => {
+            let reason = read_result(&operation, finished).reason;
+            return Err(Failure::new(Exit::Timeout, format!("the agent timed out: {reason}")));
+        }
         Ended::NotStarted(error) => return Err(Failure::new(Exit::NotInstalled, error)),
     };
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();

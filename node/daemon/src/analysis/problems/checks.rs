@@ -76,6 +76,9 @@ fn defect(
                 .advised(format!("on {on}:"))
                 .helped_by(CommandLine::new("systemctl disable").arg(unit))
         }
+        (Subject::Service { resource }, Verdict::CatchesUp { unit }) => {
+            catches_up(base_name(resource), &on, unit)
+        }
         (Subject::Service { resource }, Verdict::Outlives { scope }) => {
             let id = base_name(resource);
             warning(format!("Processes of {id} have outlived its stop on {on}"))
@@ -150,6 +153,14 @@ fn defect(
         _ => return None,
     };
     Some(Problem { nodes, ..problem })
+}
+
+fn catches_up(id: &str, on: &str, unit: &str) -> Problem {
+    Problem::new(Severity::Warning, format!("{id} would repeat its job after a move to {on}"))
+        .because(&format!("{unit} has Persistent=true, and a machine only knows its own runs"))
+        .of(id)
+        .advised(format!("set Persistent=false on {on}, and run `systemctl daemon-reload`, then:"))
+        .helped_by(CHECK)
 }
 
 fn unresolved(id: &str, on: &str, why: &str, is_checked: bool) -> Problem {

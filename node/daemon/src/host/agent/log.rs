@@ -46,13 +46,18 @@ impl Log {
         unless_stuck(move || Self::open(&logs, &resource)).await?
     }
 
-    fn open(logs: &Path, resource: &str) -> Option<Self> {
-        if resource.is_empty() || resource.starts_with('.') || resource.contains(['/', '\0']) {
-            return None;
+    /// Gives the file of a resource its new name, so that the stop under that name removes it.
+    pub(super) async fn rename(site: &Site, old: &str, new: &str) {
+        let path = |resource| path_of(&site.callbacks.as_ref()?.logs, resource);
+        if let Some((old, new)) = path(old).zip(path(new)) {
+            unless_stuck(move || fs::rename(old, new)).await;
         }
+    }
+
+    fn open(logs: &Path, resource: &str) -> Option<Self> {
+        let path = path_of(logs, resource)?;
         let folder = fs::DirBuilder::new().recursive(true).mode(0o700).create(logs);
         folder.ok()?;
-        let path = logs.join(resource);
         let is_new = !path.exists();
         let file = File::options().create(true).append(true).mode(0o600).open(&path);
         let file = file.ok()?;
@@ -99,6 +104,13 @@ impl Log {
         file.take(limit).read_to_end(&mut bytes)?;
         Ok(bytes)
     }
+}
+
+/// The file of a resource, unless its name would lead out of the folder.
+fn path_of(logs: &Path, resource: &str) -> Option<PathBuf> {
+    let is_plain =
+        !resource.is_empty() && !resource.starts_with('.') && !resource.contains(['/', '\0']);
+    is_plain.then(|| logs.join(resource))
 }
 
 /// Does work with files on another thread, and gives up if that takes long.

@@ -126,7 +126,7 @@ impl Agent for Lsb {
             if let Some(code) = exited {
                 outcome.code = result_code(&operation.task, code);
             }
-            outcome
+            super::result::with_service_output(&operation, &invocation, outcome).await
         })
     }
 }

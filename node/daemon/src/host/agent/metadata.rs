@@ -23,7 +23,10 @@ impl MetadataSource for Invocation {
             Ended::TimedOut => "it took too long".to_owned(),
             Ended::NotStarted(error) => error.to_string(),
         };
-        Err(MetadataError::NotGiven(why))
+        // The agent has got no parameters, so it knows no secret.
+        let stderr = String::from_utf8_lossy(&finished.stderr);
+        let said = stderr.trim().lines().last().map(|line| format!(": {line:.200}"));
+        Err(MetadataError::NotGiven(why + &said.unwrap_or_default()))
     }
 }
 

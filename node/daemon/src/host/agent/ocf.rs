@@ -9,11 +9,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+use lockstep_model::orders::{Operation, Outcome};
 
 use super::log::Log;
-use super::process::{self, Ended, Finished, Invocation};
+use super::process::{self, Invocation};
 use super::reload::{self, Reload, Reloads};
+use super::result::{read_logged_result, with_service_output};
 use super::{Agent, Callbacks, Pending, Run, Site};
 
 /// The provider whose agents are part of this binary.
@@ -61,6 +62,10 @@ pub(super) struct Ocf {
 impl Ocf {
     pub(super) fn new(site: Arc<Site>) -> Self {
         Self { site, reloads: Reloads::default() }
+    }
+
+    pub(super) async fn rename_log(&self, old: &str, new: &str) {
+        Log::rename(&self.site, old, new).await;
     }
 
     /// Program and arguments for an operation, or why there are none.
@@ -207,16 +212,12 @@ impl Agent for Ocf {
             }
             let finished =
                 process::run_for(Some(&operation.resource), &invocation, run.started).await;
-            let stderr = finished.stderr.clone();
-            let mut outcome = read_result(&operation, finished);
+            let logged = log.as_ref().map(|log| log.lines(&invocation, &finished.stderr));
+            let outcome = read_logged_result(&operation, finished, &logged.unwrap_or_default());
+            let mut outcome = with_service_output(&operation, &invocation, outcome).await;
             if let Some(log) = log {
-                if !outcome.is_no_failure() {
-                    let logged = log.lines(&invocation, &stderr).into_bytes();
-                    outcome = outcome.with_output(&[logged, stderr].concat());
-                }
                 log.end(&operation.task, &outcome).await;
             }
-            complete_reason(&mut outcome);
             if reload::is_compared(&operation, &outcome) {
                 outcome.restart_for = self.reload(&operation).await.restart_for;
             }
@@ -228,85 +229,4 @@ impl Agent for Ocf {
 /// The operation's deadline, if it has one.
 pub(super) fn timeout(operation: &Operation) -> Option<Duration> {
     (operation.timeout_ms > 0).then(|| Duration::from_millis(operation.timeout_ms))
-}
-
-/// The outcome that the end of an agent's process means.
-pub fn read_result(operation: &Operation, finished: Finished) -> Outcome {
-    let agent = &operation.agent;
-    let outcome = match finished.ended {
-        Ended::Exited(status) => match status.code() {
-            // Also "not installed" and "not implemented": the engine reads those from the code.
-            Some(exit) => {
-                let code = match agent.class.as_str() {
-                    "ocf" => ResultCode::of_ocf_agent(exit),
-                    _ => ResultCode(exit),
-                };
-                let mut reason = exit_reason(&finished.stderr);
-                if code.0 != exit && reason.is_empty() {
-                    reason = format!("the agent exited with the unknown code {exit}");
-                }
-                Outcome::new(code, Status::Done, reason)
-            }
-            None => Outcome::error(format!("'{agent}' was ended by a signal: {status}")),
-        },
-        Ended::TimedOut => {
-            let reason =
-                format!("{} did not complete within {} ms", operation.task, operation.timeout_ms);
-            Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
-        }
-        Ended::NotStarted(error) => Outcome::error(format!("'{agent}' cannot be run: {error}")),
-    };
-    if outcome.is_no_failure() { outcome } else { outcome.with_output(&finished.stderr) }
-}
-
-/// Gives a failure without a reason the agent's last error line.
-pub(super) fn complete_reason(outcome: &mut Outcome) {
-    if outcome.reason.is_empty() && !outcome.is_no_failure() {
-        let reason = last_error(&outcome.output);
-        outcome.reason = Outcome::new(outcome.code, outcome.status, reason).reason;
-    }
-}
-
-/// The last line of an agent's output that is marked as an error, without the mark.
-fn last_error(output: &str) -> &str {
-    let errors = output.lines().filter_map(|line| Some(line.split_once("ERROR:")?.1.trim()));
-    errors.rev().find(|error| !error.is_empty()).unwrap_or_default().trim_end_matches(':')
-}
-
-/// The agent's reason for its failure: the last line after `ocf-exit-reason:` in its standard error
-/// (OCF 1.1).
-fn exit_reason(stderr: &[u8]) -> String {
-    const PREFIX: &str = "ocf-exit-reason:";
-    let text = String::from_utf8_lossy(stderr);
-    let Some(at) = text.rfind(PREFIX) else {
-        return String::new();
-    };
-    let reason = text[at + PREFIX.len()..].lines().next().unwrap_or("").trim();
-    reason.to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_failure_has_the_exit_reason_or_the_last_error() {
-        for (code, given, output, reason) in [
-            (
-                1,
-                "",
-                "ERROR: first\nMay 4 ERROR: unknown directive\nINFO: done\nERROR:",
-                "unknown directive",
-            ),
-            (1, "", "ERROR: cannot open:", "cannot open"),
-            (1, "refused", "ERROR: other", "refused"),
-            (1, "", "INFO: starting", ""),
-            (7, "", "ERROR: not running", ""),
-        ] {
-            let mut outcome =
-                Outcome::new(ResultCode(code), Status::Done, given).with_output(output.as_bytes());
-            complete_reason(&mut outcome);
-            assert_eq!(outcome.reason, reason, "{output}");
-        }
-    }
 }

@@ -9,11 +9,14 @@ mod boot;
 mod check;
 #[cfg(test)]
 mod double;
-mod journal;
+pub(super) mod journal;
 mod manager;
 mod scope;
+mod session;
+mod signals;
 #[cfg(test)]
 mod tests;
+mod triggers;
 mod unit;
 
 use std::io;
@@ -32,6 +35,7 @@ pub(crate) use self::scope::name as scope_name;
 use self::unit::Override;
 use super::deadline::within;
 use super::metadata::{Described, service_description};
+use super::result::is_failure;
 use super::{Agent, Ending, Pending, Run, Services};
 use crate::analysis::redact::Secrets;
 
@@ -145,7 +149,7 @@ impl Systemd {
             }
         };
         match done {
-            Ok(result) => read_result(task, &name, &result),
+            Ok(end) => end.outcome(task),
             Err(NotDone::Override(error)) => {
                 let code = match error.kind() {
                     io::ErrorKind::PermissionDenied => ResultCode::INSUFFICIENT_PRIVILEGES,
@@ -172,7 +176,7 @@ impl Systemd {
         }
     }
 
-    async fn start(&self, name: &str) -> Result<String, NotDone> {
+    async fn start(&self, name: &str) -> Result<JobEnd, NotDone> {
         // A unit that cannot be loaded gets no override.
         let path = self.load_patiently(name).await?;
         Override::of(&self.overrides, name).write()?;
@@ -188,7 +192,7 @@ impl Systemd {
         self.run_job(Job::Start, name).await
     }
 
-    async fn stop(self: &Arc<Self>, name: &str) -> Result<String, NotDone> {
+    async fn stop(self: &Arc<Self>, name: &str) -> Result<JobEnd, NotDone> {
         let path = self.load_patiently(name).await?;
         // If an operator has edited the unit, the next start must use the new file.
         let may_wait = self.is_own_unit && self.manager.is_current(&path).await;
@@ -198,7 +202,9 @@ impl Systemd {
             Ok(false) => {}
             Err(error) => tracing::warn!(unit = name, %error, "cannot remove its override"),
         }
-        self.run_job(Job::Stop, name).await
+        let end = self.run_job(Job::Stop, name).await?;
+        let failure = if unit::is_trigger(name) { self.stop_triggered(name).await? } else { None };
+        Ok(failure.unwrap_or(end))
     }
 
     fn reload_later(self: &Arc<Self>, name: &str) {
@@ -215,18 +221,19 @@ impl Systemd {
 
     /// Starts a job of systemd and waits for it. If systemd re-executes itself meanwhile, its jobs continue, but it does
     /// not report their ends: then the unit's state tells, or the job is started again, until the operation's timeout.
-    async fn run_job(&self, job: Job, name: &str) -> Result<String, NotDone> {
+    async fn run_job(&self, job: Job, name: &str) -> Result<JobEnd, NotDone> {
+        let end = |result| JobEnd { unit: name.to_owned(), result };
         let mut is_lost = false;
         loop {
             match self.manager.carry_out(job, name).await {
                 Err(ManagerError::Disconnected) => is_lost = true,
                 // It is not back yet.
                 Err(ManagerError::Refused(_)) if is_lost => {}
-                ended => return Ok(ended?),
+                ended => return Ok(end(ended?)),
             }
             tracing::warn!(unit = name, "lost track of a job of systemd, and looks after it");
             if self.has_arrived(job, name).await {
-                return Ok("done".to_owned());
+                return Ok(end("done".to_owned()));
             }
             tokio::time::sleep(ASK_AGAIN).await;
         }
@@ -293,12 +300,11 @@ impl Agent for Systemd {
                 let reason = format!("{task} of systemd unit {kind} did not complete in time");
                 Outcome::new(ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
             });
-            let is_expected_to_run = operation.task == "start" || operation.interval_ms > 0;
-            if outcome.code == ResultCode::OK || !is_expected_to_run || !self.is_own_unit {
+            if !is_failure(&operation, &outcome) || !self.is_own_unit {
                 return outcome;
             }
             let unit = unit::name(&operation.agent.kind);
-            outcome.with_output(&journal::last_lines(&unit, since_s).await)
+            outcome.with_output(&journal::of_unit(&unit, since_s).await)
         })
     }
 }
@@ -321,20 +327,27 @@ impl From<ManagerError> for NotDone {
     }
 }
 
-/// The outcome that the result of a job means.
-fn read_result(task: &str, name: &str, result: &str) -> Outcome {
-    let (code, status, reason) = match result {
-        "done" => (ResultCode::OK, Status::Done, String::new()),
-        "timeout" => {
-            let reason = format!("systemd {task} job for {name} timed out");
-            (ResultCode::UNKNOWN_ERROR, Status::Timeout, reason)
-        }
-        _ => {
-            let reason = format!("systemd {task} job for {name} failed with result '{result}'");
-            (ResultCode::UNKNOWN_ERROR, Status::Error, reason)
-        }
-    };
-    Outcome::new(code, status, reason)
+/// A job that has ended.
+struct JobEnd {
+    unit: String,
+    /// In systemd's words.
+    result: String,
+}
+
+impl JobEnd {
+    fn outcome(&self, task: &str) -> Outcome {
+        let Self { unit, result } = self;
+        let (status, how) = match result.as_str() {
+            "done" => return Outcome::new(ResultCode::OK, Status::Done, ""),
+            "timeout" => (Status::Timeout, "timed out".to_owned()),
+            _ => (Status::Error, format!("failed with result '{result}'")),
+        };
+        Outcome::new(
+            ResultCode::UNKNOWN_ERROR,
+            status,
+            format!("systemd {task} job for {unit} {how}"),
+        )
+    }
 }
 
 fn read_error(kind: &str, error: &ManagerError) -> Outcome {

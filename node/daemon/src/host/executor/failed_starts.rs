@@ -94,6 +94,14 @@ impl FailedStarts {
         }
     }
 
+    pub(super) fn rename(&self, old: &str, new: &str) {
+        self.failed.edit_each(|it| {
+            if it.resource == old {
+                new.clone_into(&mut it.resource);
+            }
+        });
+    }
+
     /// Carries out an operation. A stop or a probe cannot call the service absent while its failed start has processes.
     pub(super) async fn attend(self, operation: Operation, call: Pending<Outcome>) -> Outcome {
         let began = Instant::now();

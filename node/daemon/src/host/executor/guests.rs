@@ -6,6 +6,7 @@
 mod arrival;
 mod migration;
 mod monitor;
+mod residence;
 mod stop;
 #[cfg(test)]
 mod tests;
@@ -23,10 +24,12 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 
 use super::pid_files;
+use super::stored_set::StoredSet;
 use super::warnings::{Warning, Warnings};
 use crate::host::agent::Pending;
 use crate::host::agent::libvirt::{self, Hypervisor};
 
+const RESIDENT: &str = "resident-guests.json";
 /// The longest time that the hypervisor gets for an answer, and the storage for a definition.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
 /// The shortest such time, for operations with short timeouts.
@@ -39,6 +42,8 @@ pub(super) struct Guests {
     warnings: Warnings,
     demands: watch::Receiver<Demand>,
     known: Arc<Mutex<Known>>,
+    /// The guests that were started here, and have not been told to migrate, each as the id and start time of its process.
+    resident: StoredSet<(u32, u64)>,
 }
 
 #[derive(Default)]
@@ -74,8 +79,19 @@ pub(super) struct GuestRun {
 }
 
 impl Guests {
-    pub(super) fn new(warnings: Warnings, demands: watch::Receiver<Demand>) -> Self {
-        Self { virsh: libvirt::VIRSH.into(), warnings, demands, known: Arc::default() }
+    /// `folder` is that of the executor.
+    pub(super) fn new(folder: &Path, warnings: Warnings, demands: watch::Receiver<Demand>) -> Self {
+        let resident = StoredSet::open(folder.join(RESIDENT));
+        Self { virsh: libvirt::VIRSH.into(), warnings, demands, known: Arc::default(), resident }
+    }
+
+    pub(super) fn rename(&self, old: &str, new: &str) {
+        let known = &mut *self.known();
+        let guest = known.guests.remove(old);
+        known.guests.extend(guest.map(|guest| (new.to_owned(), guest)));
+        if known.unseen.remove(old) {
+            known.unseen.insert(new.to_owned());
+        }
     }
 
     /// The run of an operation, if its guest is a process of QEMU on this host.
@@ -123,6 +139,7 @@ impl GuestRun {
     pub(super) async fn attend(self, order: String, call: Pending<Outcome>) -> Outcome {
         match self.operation.task.as_str() {
             "monitor" => self.monitor(call).await,
+            "start" => self.start(call).await,
             "stop" => self.stop(call).await,
             "migrate_to" => self.migrate(&order, call).await,
             "migrate_from" => self.arrive(call).await,

@@ -1,4 +1,4 @@
-//! Remembers the login sessions that agents open, so that a stop can reach the daemons in them.
+//! Remembers the login sessions that agents open, so that a stop can reach the daemons in them, and a shutdown spares them.
 //!
 //! With `su -` or `runuser -`, `pam_systemd` moves a process out of its agent's scope. Nothing shows afterwards who has
 //! opened that session, so the agent's descendants are looked at while it runs. A very short login can be missed.
@@ -77,13 +77,30 @@ impl Logins {
 
     /// The processes in the sessions of a resource.
     pub(super) async fn members(&self, resource: &str) -> Vec<Process> {
-        let sessions = self.sessions.borrow().get(resource).cloned().unwrap_or_default();
+        self.in_use(resource).await.into_values().flatten().collect()
+    }
+
+    /// The sessions of a resource that still have processes, each with these.
+    pub(super) async fn in_use(&self, resource: &str) -> BTreeMap<String, Vec<Process>> {
+        let Some(sessions) = self.sessions.borrow().get(resource).cloned() else {
+            return BTreeMap::new();
+        };
         let session_of = self.session_of;
         let search = move || {
-            let all = sessions.iter().map(|(name, seen)| (members(name, session_of), *seen));
-            all.filter(|(all, seen)| is_same_session(all, *seen)).flat_map(|(all, _)| all).collect()
+            let found = sessions.into_iter().filter_map(|(name, seen)| {
+                let all = members(&name, session_of);
+                is_same_session(&all, seen).then_some((name, all))
+            });
+            found.collect()
         };
         spawn_blocking(search).await.unwrap_or_default()
+    }
+
+    pub(super) fn rename(&self, old: &str, new: &str) {
+        self.sessions.send_modify(|all| {
+            let sessions = all.remove(old);
+            all.extend(sessions.map(|sessions| (new.to_owned(), sessions)));
+        });
     }
 
     pub(super) fn forget(&self, resource: &str) {

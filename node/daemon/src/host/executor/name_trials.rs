@@ -2,7 +2,7 @@
 
 use lockstep_model::checks::{Demand, NameTrial, TRIED};
 use lockstep_model::executor::Executor;
-use lockstep_model::orders::ResultCode;
+use lockstep_model::orders::{Operation, ResultCode};
 use tokio::sync::watch;
 
 use super::relay::Relay;
@@ -34,18 +34,15 @@ impl NameTrials {
     pub(super) fn begin(&mut self, trial: NameTrial, core: &Executor, agents: Agents) {
         self.latest = Some(trial.id);
         let probes = trial.names.iter().filter_map(|(old, new)| {
-            Some((old.clone(), core.is_promoted(old), core.probe_as(old, new)?))
+            Some((old.clone(), core.code_of_role(old), core.probe_as(old, new)?))
         });
         let probes = Vec::from_iter(probes);
         let (node, relay) = (core.identity().node.clone(), self.relay.clone());
         tokio::spawn(async move {
             let mut missed = NameTrial { id: trial.id, names: Default::default() };
-            for (old, is_promoted, probe) in probes {
+            for (old, role, probe) in probes {
                 let new = probe.resource.clone();
-                let outcome = agents.run(probe, Run::by_hand()).await;
-                if !outcome.is_running()
-                    || is_promoted && outcome.code.effective() == ResultCode::OK
-                {
+                if !is_found_again(&agents, &old, role, probe).await {
                     missed.names.insert(old, new);
                 }
             }
@@ -55,5 +52,47 @@ impl NameTrials {
             let body = serde_json::to_vec(&body).unwrap_or_default();
             relay.ask(Asked { change: true, path: "/v1/attribute".to_owned(), body }).await;
         });
+    }
+}
+
+/// Whether a probe under a new name finds the service in its role. After a restart of the executor, only a probe under
+/// the old name tells that role.
+async fn is_found_again(
+    agents: &Agents,
+    old: &str,
+    role: Option<ResultCode>,
+    probe: Operation,
+) -> bool {
+    let role = match role {
+        Some(role) => role,
+        None => {
+            let as_before = Operation { resource: old.to_owned(), ..probe.clone() };
+            agents.run(as_before, Run::by_hand()).await.code.effective()
+        }
+    };
+    let outcome = agents.run(probe, Run::by_hand()).await;
+    outcome.is_running() && outcome.code.effective() == role
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::agent::tests::{install, operation, site};
+
+    #[tokio::test]
+    async fn a_service_has_to_keep_its_role_under_the_new_name() {
+        let folder = tempfile::tempdir().unwrap();
+        install(folder.path(), "exit ${OCF_RESOURCE_INSTANCE#code}");
+        let agents = Agents::new(site(folder.path()));
+        for (old, new, is_found) in
+            [(0, 0, true), (8, 8, true), (8, 0, false), (0, 8, false), (7, 7, false)]
+        {
+            for role in [Some(ResultCode(old)), None] {
+                let probe =
+                    Operation { resource: format!("code{new}"), ..operation("monitor", &[]) };
+                let found = is_found_again(&agents, &format!("code{old}"), role, probe).await;
+                assert_eq!(found, is_found, "{old} {new} {role:?}");
+            }
+        }
     }
 }

@@ -130,7 +130,7 @@ async fn run(program: &Path, arguments: Vec<&str>) -> Result<(), String> {
     let failure = match finished.ended {
         Ended::Exited(status) if status.success() => return Ok(()),
         Ended::Exited(status) => format!("failed ({status}): {}", for_log(&last)),
-        Ended::TimedOut => "took too long".to_owned(),
+        Ended::TimedOut => format!("took too long: {}", for_log(&last)),
         Ended::NotStarted(error) => format!("cannot be run: {error}"),
     };
     Err(format!("{} {failure}", program.display()))

@@ -1,6 +1,7 @@
 //! Runs agents for the executor's core, and tells it how they ended.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_base::process::Process;
@@ -24,6 +25,8 @@ use crate::host::agent::{Agents, Pending, Run};
 
 /// Number of starts that the checker may lag behind. It then only misses those that would end a finding early.
 pub(super) const STARTS_KEPT: usize = 256;
+/// Time limit for moving the processes of a renamed service.
+const RENAME_TIME: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
 pub(super) struct Runner {
@@ -36,6 +39,8 @@ pub(super) struct Runner {
     pub turns: Turns,
     /// Names each resource whose start has succeeded.
     pub started: broadcast::Sender<String>,
+    /// The way to [`rename_in_turn`].
+    pub renames: mpsc::UnboundedSender<(String, String)>,
     pub events: mpsc::Sender<Event>,
 }
 
@@ -151,11 +156,31 @@ impl Runner {
             let call = |operation| self.call(operation, self.about(run, &order, &agent));
             let resource = operation.resource.clone();
             let needs_logins = operation.may_launch();
-            tokio::select! {
+            let outcome = tokio::select! {
                 outcome = self.survivors.carry_out(operation, call, || agent.group()) => outcome,
                 never = self.logins.follow(&resource, || agent.process()), if needs_logins => never,
+            };
+            if needs_logins {
+                tokio::spawn(self.clone().order_sessions(resource));
             }
+            outcome
         })
+    }
+
+    /// Keeps a shutdown from ending the daemons that an agent has left in login sessions.
+    async fn order_sessions(self, resource: String) {
+        for session in self.logins.in_use(&resource).await.keys() {
+            self.agents.order_session(session).await;
+        }
+    }
+
+    /// Gives a service's new name to the notes about its processes.
+    pub(super) fn rename(&self, old: &str, new: &str) {
+        self.logins.rename(old, new);
+        self.failed_starts.rename(old, new);
+        self.survivors.rename(old, new);
+        // The receiver lives as long as a sender.
+        let _ = self.renames.send((old.to_owned(), new.to_owned()));
     }
 
     fn about(&self, run: RunId, order: &str, agent: &Agent) -> Run {
@@ -183,6 +208,19 @@ impl Runner {
             }
         })
     }
+}
+
+/// Starts the task that renames what agents have left. It keeps the order, because a name may pass to another service.
+pub(super) fn rename_in_turn(agents: Agents) -> mpsc::UnboundedSender<(String, String)> {
+    let (send, mut renames) = mpsc::unbounded_channel::<(String, String)>();
+    tokio::spawn(async move {
+        while let Some((old, new)) = renames.recv().await {
+            if tokio::time::timeout(RENAME_TIME, agents.rename(&old, &new)).await.is_err() {
+                tracing::warn!(old, new, "systemd does not answer: the scopes keep the old name");
+            }
+        }
+    });
+    send
 }
 
 /// The operations that a journal has begun and not ended, each with its order, by the process groups of their agents.

@@ -432,6 +432,7 @@ impl Shell {
                 logins,
                 turns: Turns::default(),
                 started: broadcast::Sender::new(STARTS_KEPT),
+                renames: runner::rename_in_turn(agents.clone()),
                 events,
             },
             clock,
@@ -451,7 +452,7 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            watcher: Watcher::start(agents, watching.subscribe(), demands.subscribe()),
+            watcher: Watcher::start(&folder, agents, watching.subscribe(), demands.subscribe()),
             watching,
             demands,
         }
@@ -511,12 +512,16 @@ impl Shell {
             _ => {}
         }
         let effects = self.core.step(self.clock.monotonic_ms(), input);
-        let Effects { records, kills, runs, mut messages, leave } = effects;
+        let Effects { records, renames, kills, runs, mut messages, leave } = effects;
         let starts = runs.iter().any(StartRun::needs_journal);
         let obstacle = self.store.record(&records, &self.core, starts).await.inspect_err(|error| {
             tracing::error!(%error, "cannot record the tenure: this executor ends, and its node is lost");
         })?;
         self.store.screen(&mut messages, &self.core);
+        for (old, new) in &renames {
+            self.runner.rename(old, new);
+            self.watcher.rename(old, new);
+        }
         for run in kills {
             if let Some(cancel) = self.running.remove(&run) {
                 cancel.now();

@@ -32,6 +32,15 @@ impl<T: Clone + Ord + Serialize + DeserializeOwned> StoredSet<T> {
         result
     }
 
+    /// Lets `edit` change each note.
+    pub(super) fn edit_each(&self, edit: impl Fn(&mut T)) {
+        let edited = |mut note| {
+            edit(&mut note);
+            note
+        };
+        self.change(|all| *all = std::mem::take(all).into_iter().map(edited).collect());
+    }
+
     fn store(&self, all: &BTreeSet<T>) {
         // A boot ends all processes, so the file need not be durable.
         let new = self.path.with_extension("new");

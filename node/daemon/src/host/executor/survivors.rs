@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 use super::offspring;
 use super::stored_set::StoredSet;
-use crate::host::agent::Pending;
 use crate::host::agent::process::TIME_TO_DIE;
+use crate::host::agent::{Pending, with_reason_in};
 use crate::host::blocking::may_block;
 
 #[cfg(test)]
@@ -58,6 +58,14 @@ impl Survivors {
         self.killed.change(|killed| killed.insert(Killed { resource, task, group }));
     }
 
+    pub(super) fn rename(&self, old: &str, new: &str) {
+        self.killed.edit_each(|it| {
+            if it.resource == old {
+                new.clone_into(&mut it.resource);
+            }
+        });
+    }
+
     /// Carries out an operation with `run`, as far as the survivors of its resource allow. `group` gives the process
     /// group of the latest run.
     pub(super) async fn carry_out(
@@ -88,7 +96,7 @@ impl Survivors {
             if outcome.code.effective() != ResultCode::OK {
                 let survivor = self.await_end(&resource, Some(Instant::now() + TIME_TO_DIE)).await;
                 return match survivor {
-                    Some(failure) => failure.with_output(outcome.output.as_bytes()),
+                    Some(failure) => with_reason_in(failure, &outcome.output),
                     None => outcome,
                 };
             }

@@ -8,6 +8,7 @@ mod held_failures;
 mod host_addresses;
 mod kernel;
 mod local_faults;
+mod names;
 mod processes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use self::health_checks::HealthChecks;
 use self::held_failures::HeldFailures;
 use self::kernel::DeadAddresses;
 use self::local_faults::LocalFaults;
+use self::names::Names;
 use super::guests::{GuestRun, Guests};
 use super::leftovers::Force;
 use super::warnings::{Topic, Warning, Warnings};
@@ -111,6 +113,7 @@ pub(super) struct Watcher {
     guests: Guests,
     held_failures: HeldFailures,
     local_faults: LocalFaults,
+    names: Names,
     warnings: Warnings,
     dead_addresses: watch::Receiver<DeadAddresses>,
     /// The warnings about such addresses, by resource.
@@ -127,6 +130,7 @@ pub(super) struct Watcher {
 
 impl Watcher {
     pub(super) fn start(
+        folder: &Path,
         agents: Agents,
         settings: watch::Receiver<Settings>,
         demands: watch::Receiver<Demand>,
@@ -141,9 +145,10 @@ impl Watcher {
             symptoms,
             settings,
             health_checks: HealthChecks::default(),
-            guests: Guests::new(warnings.clone(), demands),
+            guests: Guests::new(folder, warnings.clone(), demands),
             held_failures: HeldFailures::default(),
             local_faults: LocalFaults::default(),
+            names: Names::default(),
             warnings,
             dead_addresses,
             unreachable: BTreeMap::new(),
@@ -335,9 +340,21 @@ impl Watcher {
         tasks.spawn(watch);
     }
 
+    pub(super) fn rename(&mut self, old: &str, new: &str) {
+        self.names.rename(old, new);
+        self.guests.rename(old, new);
+        for all in [&mut self.of_processes, &mut self.of_units] {
+            let tasks = all.remove(old);
+            all.extend(tasks.map(|tasks| (new.to_owned(), tasks)));
+        }
+        if self.unresponsive.remove(old) {
+            self.unresponsive.insert(new.to_owned());
+        }
+    }
+
     fn on_end(&self, resource: &str) -> impl Fn(Ending) + Send + Sync + use<> {
-        let (reporter, resource) = (self.reporter.clone(), resource.to_owned());
-        move |ending| reporter.report(Symptom::Ended(resource.clone(), ending))
+        let (reporter, resource) = (self.reporter.clone(), self.names.follow(resource));
+        move |ending| reporter.report(Symptom::Ended(resource(), ending))
     }
 }
 

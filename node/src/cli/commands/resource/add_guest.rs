@@ -37,7 +37,7 @@ const ADDS_HOST_MEMORY: &str = "autoset_utilization_host_memory";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// File with the guest's XML, for example from `virsh dumpxml`
+    /// File with the guest's XML, for example from `virsh dumpxml --inactive --security-info`
     definition: PathBuf,
     /// Further parameters of the agent (`lockstep agent metadata VirtualDomain`)
     #[arg(value_name = "NAME=VALUE")]

@@ -8,8 +8,8 @@ use lockstep_model::orders::{Ask, Device, Operation, Outcome, Reach, ResultCode,
 use super::{Fence, IS_OFF, PAUSE};
 use crate::host::agent::Run;
 use crate::host::agent::check::fails;
-use crate::host::agent::ocf::{complete_reason, read_result};
 use crate::host::agent::process::run_question;
+use crate::host::agent::read_result;
 
 /// The line that agents print beside [`IS_OFF`].
 const OFF_LINE: &str = "Status: OFF";
@@ -82,8 +82,7 @@ impl Fence {
         };
         let is_printed =
             String::from_utf8_lossy(&finished.stdout).lines().any(|line| line.trim() == OFF_LINE);
-        let mut outcome = read_result(fencing, finished);
-        complete_reason(&mut outcome);
+        let outcome = read_result(fencing, finished);
         match (action, outcome.code) {
             ("status", ResultCode::OK) => Answer::On,
             (_, ResultCode::OK) => Answer::Monitored,

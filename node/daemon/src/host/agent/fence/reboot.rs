@@ -13,8 +13,8 @@ use lockstep_model::orders::{
 use super::Fence;
 use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
-use crate::host::agent::ocf::{complete_reason, read_result};
 use crate::host::agent::process::Finished;
+use crate::host::agent::read_result;
 
 /// A parameter that all agents on that library have.
 const LIBRARY_PARAMETER: &str = "disable_timeout";
@@ -113,9 +113,8 @@ pub(super) fn read_switching(operation: &Operation, finished: Finished) -> Outco
     if was_off { outcome.with_output(ALREADY_OFF.as_bytes()) } else { outcome }
 }
 
-fn log_failure(operation: &Operation, mut on: Outcome) {
+fn log_failure(operation: &Operation, on: Outcome) {
     if on.code != ResultCode::OK {
-        complete_reason(&mut on);
         let (device, node) = (&operation.resource, operation.parameter(TARGET));
         tracing::warn!(
             device,

@@ -16,7 +16,6 @@ use super::Fence;
 use super::reboot::{LEFT_OFF, stays_off};
 use crate::host::agent::Run;
 use crate::host::agent::metadata::Metadata;
-use crate::host::agent::ocf::complete_reason;
 
 /// Is called before a level switches anything. The caller may then drop the fencing.
 type AtRest<'a> = &'a (dyn Fn() + Sync);
@@ -84,7 +83,6 @@ impl Fence {
         } else {
             self.switch(operation, action, target, run).await
         };
-        complete_reason(&mut outcome);
         if outcome.code == ResultCode::OK {
             let action = if stays_off(operation, &outcome) { "off" } else { action };
             outcome.reason = fencing_report(action, target, &operation.resource);

@@ -78,7 +78,7 @@ impl Hypervisor {
             return Ok(state);
         }
         let is_sending = match self.job_of(guest).await {
-            Ok(job) => number_in(&job, "operation") == Some(MIGRATION_OUT),
+            Ok(job) => is_outgoing_migration(&job),
             Err(VirshError::Refused(why)) if why.contains(ONLY_ON_SOURCE) => false,
             Err(error) => return Err(error),
         };
@@ -96,6 +96,10 @@ impl Hypervisor {
 
     /// Ends an outgoing migration, and resumes the guest here. libvirt refuses that once the target runs the guest.
     pub(crate) async fn abort_migration(&self, guest: &str) -> Result<(), VirshError> {
+        // The migration may still wait for a backup or a snapshot, which the same command would end.
+        if !is_outgoing_migration(&self.job_of(guest).await?) {
+            return Err(VirshError::Refused("its migration has not begun".to_owned()));
+        }
         self.virsh(&["domjobabort", "--domain", guest]).await.map(drop)
     }
 
@@ -149,6 +153,10 @@ fn state_in(words: &str) -> Option<GuestState> {
         ("paused", reason) => GuestState::Paused(reason.to_owned()),
         _ => GuestState::Other,
     })
+}
+
+fn is_outgoing_migration(job: &str) -> bool {
+    number_in(job, "operation") == Some(MIGRATION_OUT)
 }
 
 fn number_in(job: &str, name: &str) -> Option<u64> {

@@ -30,6 +30,12 @@ impl Systemd {
             found = timeout_at(until, self.inspect(unit.clone(), storage)).await;
         }
         match found {
+            // Each instance of a clone has its own runs to make up for.
+            Ok(Ok(Verdict::CatchesUp { .. }))
+                if operation.parameter("CRM_meta_clone_max").is_some() =>
+            {
+                Verdict::Works
+            }
             Ok(Ok(verdict)) => verdict,
             Ok(Err(error @ ManagerError::Refused(_))) => {
                 Verdict::Unchecked { why: error.to_string() }
@@ -58,11 +64,13 @@ impl Systemd {
             wrapper.is_none() && BootHold::of_own_unit().is_some_and(|it| it.holds(&unit));
         let starts_at_boot =
             !is_held && self.manager.property(&path, "UnitFileState").await? == "enabled";
+        let catches_up = unit.ends_with(".timer") && self.manager.is_persistent(&path).await;
         Ok(match (missing, storage) {
             (Some(program), None) => {
                 fails(Outcome::error(format!("{unit} runs {program}, which does not exist")))
             }
             _ if starts_at_boot => Verdict::StartsAtBoot { unit },
+            _ if catches_up => Verdict::CatchesUp { unit },
             (Some(_), Some(storage)) => needs(storage),
             (None, _) => wrapper.map_or(Verdict::Works, Verdict::Wraps),
         })

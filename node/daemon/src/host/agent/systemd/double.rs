@@ -23,11 +23,21 @@ pub(in crate::host::agent) struct Unit {
     pub(in crate::host::agent) jobs_end: Option<&'static str>,
     /// Whether the connection ends when it is started for the first time, as when systemd re-executes itself.
     pub(in crate::host::agent) hangs_up: bool,
+    /// Number of other jobs that end before a request for a job gets its reply.
+    pub(in crate::host::agent) other_jobs: u32,
+    /// The units that it starts, if it is a timer, socket or path.
+    pub(in crate::host::agent) triggers: Vec<&'static str>,
 }
 
 impl Unit {
     pub(in crate::host::agent) fn in_states(states: &[&'static str]) -> Self {
-        Self { states: states.to_vec(), jobs_end: Some("done"), hangs_up: false }
+        Self {
+            states: states.to_vec(),
+            jobs_end: Some("done"),
+            hangs_up: false,
+            other_jobs: 1,
+            triggers: Vec::new(),
+        }
     }
 }
 
@@ -122,7 +132,7 @@ async fn answer(
         "Get" => {
             let (_, property): (String, String) = body.deserialize().unwrap();
             let value = world.lock().unwrap().property(call.path().unwrap(), &property);
-            connection.reply(call, &Variant::from(value)).await.unwrap();
+            connection.reply(call, &value).await.unwrap();
         }
         "GetUnitByPID" => {
             let process: (u32,) = body.deserialize().unwrap();
@@ -176,7 +186,9 @@ async fn job(connection: &Connection, call: &Header<'_>, name: &str, world: &Mut
         return false;
     }
     // Others have jobs as well, and theirs end otherwise.
-    removed(connection, 1_000 + id, "other.service", "failed").await;
+    for other in 1..=unit.other_jobs {
+        removed(connection, 1_000 * other + id, "other.service", "failed").await;
+    }
     connection.reply(call, &job_path(id)).await.unwrap();
     if let Some(result) = unit.jobs_end {
         removed(connection, id, name, result).await;
@@ -191,19 +203,23 @@ async fn removed(connection: &Connection, id: u32, unit: &str, result: &str) {
 }
 
 impl World {
-    fn property(&mut self, path: &ObjectPath<'_>, name: &str) -> String {
+    fn property(&mut self, path: &ObjectPath<'_>, name: &str) -> Variant<'static> {
         let unit = self.units.iter_mut().find(|(name, _)| unit_path(name) == *path);
         let value = match (name, unit) {
             ("LoadState", Some(_)) => "loaded",
             ("LoadState", None) => "not-found",
-            ("Description", Some((name, _))) => return format!("{name} & friends"),
+            ("Description", Some((name, _))) => return format!("{name} & friends").into(),
+            ("Triggers", unit) => {
+                return unit.map(|(_, unit)| unit.triggers.clone()).unwrap_or_default().into();
+            }
+            ("Accept", _) => return false.into(),
             ("Description", None) => "",
             ("ActiveState", None) => "inactive",
             ("ActiveState", Some((_, unit))) if unit.states.len() > 1 => unit.states.remove(0),
             ("ActiveState", Some((_, unit))) => unit.states[0],
             (property, _) => panic!("unexpected question for {property}"),
         };
-        value.to_owned()
+        value.into()
     }
 }
 

@@ -7,18 +7,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
 use tokio::sync::Mutex;
-use zbus::message::{Message, Type};
-use zbus::{Connection, MatchRule, MessageStream, OwnedObjectPath, OwnedVariant, Variant, fdo};
+use zbus::message::Message;
+use zbus::{Connection, OwnedObjectPath, OwnedVariant, Variant, fdo};
 
 use super::super::Bus;
+use super::signals::Signals;
 
 const NAME: &str = "org.freedesktop.systemd1";
 const PATH: &str = "/org/freedesktop/systemd1";
 const MANAGER: &str = "org.freedesktop.systemd1.Manager";
 const UNIT: &str = "org.freedesktop.systemd1.Unit";
 const SERVICE: &str = "org.freedesktop.systemd1.Service";
+const SOCKET: &str = "org.freedesktop.systemd1.Socket";
+const TIMER: &str = "org.freedesktop.systemd1.Timer";
 const JOB: &str = "org.freedesktop.systemd1.Job";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOB_REMOVED: &str = "JobRemoved";
@@ -32,6 +34,9 @@ const NO_UNIT: [&str; 3] = [
     "org.freedesktop.systemd1.LoadFailed",
     "org.freedesktop.systemd1.NoSuchUnit",
 ];
+
+/// The settings of a unit that has no file.
+type Properties<'p> = &'p [(&'p str, Variant<'p>)];
 
 /// Why systemd gave no answer.
 #[derive(Debug, thiserror::Error)]
@@ -102,6 +107,24 @@ impl Manager {
     /// The units that are started and stopped with this one, because they are `PartOf` it.
     pub(super) async fn parts(&self, unit: &OwnedObjectPath) -> Result<Vec<String>, ManagerError> {
         Vec::try_from(self.value(unit, "ConsistsOf").await?).map_err(ManagerError::Refused)
+    }
+
+    /// The units that a timer, socket or path starts.
+    pub(super) async fn triggered(
+        &self,
+        unit: &OwnedObjectPath,
+    ) -> Result<Vec<String>, ManagerError> {
+        Vec::try_from(self.value(unit, "Triggers").await?).map_err(ManagerError::Refused)
+    }
+
+    /// Whether a socket starts an instance of a template for each connection.
+    pub(super) async fn accepts(&self, socket: &OwnedObjectPath) -> bool {
+        matches!(self.value_in(SOCKET, socket, "Accept").await.map(bool::try_from), Ok(Ok(true)))
+    }
+
+    /// Whether a timer makes up for the runs that it has missed while it was stopped.
+    pub(super) async fn is_persistent(&self, timer: &OwnedObjectPath) -> bool {
+        matches!(self.value_in(TIMER, timer, "Persistent").await.map(bool::try_from), Ok(Ok(true)))
     }
 
     /// Whether a service has a main process.
@@ -188,6 +211,15 @@ impl Manager {
         Ok(units.into_iter().map(|unit| unit.0).collect())
     }
 
+    /// The ids of a unit's processes.
+    pub(super) async fn processes(&self, unit: &str) -> Result<Vec<u32>, ManagerError> {
+        let reply = self.ask("GetUnitProcesses", &(unit,)).await?;
+        /// Control group, id, command line.
+        type Member = (String, u32, String);
+        let all: Vec<Member> = reply.body().deserialize().map_err(ManagerError::Refused)?;
+        Ok(all.into_iter().map(|member| member.1).collect())
+    }
+
     /// Sends SIGKILL to all processes of a unit.
     pub(super) async fn kill(&self, unit: &str) -> Result<(), ManagerError> {
         self.ask("KillUnit", &(unit, "all", nix::libc::SIGKILL)).await.map(drop)
@@ -224,16 +256,22 @@ impl Manager {
             ("TasksMax", Variant::from(u64::MAX)),
             ("CollectMode", Variant::from("inactive-or-failed")),
         ];
-        type Properties<'p> = &'p [(&'p str, Variant<'p>)];
-        let no_other_units: &[(&str, Properties<'_>)] = &[];
-        let request = |first: usize| (name, "fail", &properties[first..], no_other_units);
-        match self.await_job(self.ask("StartTransientUnit", &request(0))).await {
+        match self.start_transient(name, &properties).await {
             // Scopes of older versions have no `OOMPolicy`, and always continue.
-            Err(ManagerError::Refused(_)) => {
-                self.await_job(self.ask("StartTransientUnit", &request(1))).await
-            }
+            Err(ManagerError::Refused(_)) => self.start_transient(name, &properties[1..]).await,
             ended => ended,
         }
+    }
+
+    /// Starts a unit that has no file, and waits for the result of that job.
+    pub(super) async fn start_transient(
+        &self,
+        name: &str,
+        properties: Properties<'_>,
+    ) -> Result<String, ManagerError> {
+        let no_other_units: &[(&str, Properties<'_>)] = &[];
+        let request = (name, "fail", properties, no_other_units);
+        self.await_job(self.ask("StartTransientUnit", &request)).await
     }
 
     /// Sends a request that queues a job, and waits for the job's result.
@@ -243,8 +281,9 @@ impl Manager {
     ) -> Result<String, ManagerError> {
         let connection = self.connection().await?;
         // Before the job is there: it may be over before we know its name.
-        let mut signals =
-            signals(&connection, PATH, MANAGER, JOB_REMOVED).await.map_err(read_error)?;
+        let mut signals = Signals::subscribe(&connection, PATH, MANAGER, JOB_REMOVED)
+            .await
+            .map_err(read_error)?;
         let reply = request.await?;
         let queued = object_path(&reply)?;
         let header = reply.header();
@@ -286,7 +325,8 @@ impl Manager {
         type Changes = (String, BTreeMap<String, OwnedVariant>, Vec<String>);
         let path = self.load(unit).await?;
         let connection = self.connection().await?;
-        let changes = signals(&connection, path.as_str(), PROPERTIES, "PropertiesChanged");
+        let changes =
+            Signals::subscribe(&connection, path.as_str(), PROPERTIES, "PropertiesChanged");
         let mut changes = changes.await.map_err(read_error)?;
         let mut is_told_to_stop = false;
         while let Some(signal) = changes.next().await {
@@ -350,21 +390,6 @@ impl Manager {
         connection.call_method(Some(NAME), PATH, Some(MANAGER), "Subscribe", &()).await?;
         Ok(connection)
     }
-}
-
-async fn signals(
-    connection: &Connection,
-    path: &str,
-    interface: &str,
-    member: &str,
-) -> zbus::Result<MessageStream> {
-    let rule = MatchRule::builder()
-        .msg_type(Type::Signal)
-        .path(path)
-        .interface(interface)
-        .member(member)
-        .build()?;
-    MessageStream::for_match_rule(rule, connection, None).await
 }
 
 fn object_path(reply: &Message) -> Result<OwnedObjectPath, ManagerError> {

@@ -73,6 +73,25 @@ impl Systemd {
         false
     }
 
+    /// Moves the processes of a resource into scopes with its new name. systemd cannot rename a scope.
+    pub(in crate::host::agent) async fn rename_scopes(&self, old: &str, new: &str) {
+        for scope in self.scopes_of(old).await {
+            // The number of the agent stays, because a failed start is known by it.
+            let mut successor = scope.replacen(&prefix(old), &prefix(new), 1);
+            // A process may fork or end meanwhile.
+            for _ in 0..ADOPTION_ATTEMPTS {
+                let processes = self.manager.processes(&scope).await.unwrap_or_default();
+                let Some(first) = processes.first() else { break };
+                if self.scopes_of(new).await.contains(&successor) {
+                    successor = name(new, *first);
+                }
+                if let Err(error) = self.manager.start_scope(&successor, &processes).await {
+                    tracing::warn!(scope, successor, %error, "cannot move a service's processes");
+                }
+            }
+        }
+    }
+
     /// The scopes of a resource that have processes.
     pub(in crate::host::agent) async fn scopes_of(&self, resource: &str) -> Vec<String> {
         if !self.is_own_unit {

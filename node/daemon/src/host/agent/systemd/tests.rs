@@ -78,6 +78,45 @@ async fn a_unit_is_started_and_stopped_and_the_end_of_its_jobs_awaited() {
 }
 
 #[tokio::test]
+async fn no_reply_waits_behind_the_signals_of_other_jobs() {
+    let pool = Unit { other_jobs: 200, ..Unit::in_states(&["active"]) };
+    let machine = Machine::with(&[("pool.service", pool)]);
+    for task in ["start", "monitor", "stop"] {
+        assert_eq!(result(&machine.run(task, "systemd:pool").await), (0, Status::Done, ""));
+    }
+}
+
+#[tokio::test]
+async fn a_trigger_is_stopped_before_its_unit_unless_that_is_a_resource() {
+    for trigger in ["job.timer", "job.socket", "job.path"] {
+        let active = Unit::in_states(&["active"]);
+        let unit = Unit { triggers: vec!["job.service"], ..active.clone() };
+        let machine = Machine::with(&[(trigger, unit), ("job.service", active)]);
+        let stop = async || {
+            let before = machine.systemd.calls().len();
+            let stopped = machine.run("stop", &format!("systemd:{trigger}")).await;
+            assert_eq!(result(&stopped), (0, Status::Done, ""));
+            machine.systemd.calls().split_off(before)
+        };
+        assert_eq!(stop().await, [&format!("StopUnit {trigger}"), "StopUnit job.service"]);
+        machine.run("start", "systemd:job").await;
+        assert_eq!(stop().await, [format!("StopUnit {trigger}")]);
+    }
+}
+
+#[tokio::test]
+async fn the_stop_of_a_timer_fails_with_that_of_its_job() {
+    let timer = Unit { triggers: vec!["job.service"], ..Unit::in_states(&["active"]) };
+    let job = Unit { jobs_end: Some("timeout"), ..Unit::in_states(&["active"]) };
+    let machine = Machine::with(&[("job.timer", timer), ("job.service", job)]);
+    let stopped = machine.run("stop", "systemd:job.timer").await;
+    assert_eq!(
+        result(&stopped),
+        (1, Status::Timeout, "systemd stop job for job.service timed out")
+    );
+}
+
+#[tokio::test]
 async fn other_kinds_of_units_have_no_service_to_restart() {
     let machine = Machine::with(&[("srv-data.mount", Unit::in_states(&["active"]))]);
     let started = machine.run("start", "systemd:srv-data.mount").await;

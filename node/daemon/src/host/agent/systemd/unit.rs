@@ -11,6 +11,8 @@ const SERVICE: &str = ".service";
 /// The instance of a template, `getty@`, that names none. Pacemaker starts the same one, so that its files on
 /// the machine keep their names.
 const INSTANCE: &str = "pacemaker";
+/// The units of Lockstep. A shutdown has to stop them before any service.
+pub(super) const OWN_UNITS: [&str; 2] = ["lockstep.service", "lockstep-executor.service"];
 /// Name of the file that the cluster adds to a unit.
 const OVERRIDE: &str = "50-lockstep.conf";
 
@@ -26,6 +28,11 @@ pub(super) fn name(kind: &str) -> String {
 pub(super) fn kind_of_file(path: &str) -> Option<&str> {
     let file = path.rsplit('/').next().unwrap_or(path);
     extension(file).map(|_| file.trim_suffix(SERVICE))
+}
+
+/// Whether a unit exists to start another one.
+pub(super) fn is_trigger(unit: &str) -> bool {
+    matches!(extension(unit), Some(".socket" | ".timer" | ".path"))
 }
 
 /// The description of a unit that has an override.
@@ -51,14 +58,17 @@ impl Override {
     /// boot.
     pub(super) fn of(folder: &Path, unit: &str) -> Self {
         let description = description(unit);
-        let mut text = format!(
-            "[Unit]\nDescription={description}\n\
-             Before=lockstep.service lockstep-executor.service\n"
-        );
+        let mut text =
+            format!("[Unit]\nDescription={description}\nBefore={}\n", OWN_UNITS.join(" "));
         if unit.ends_with(SERVICE) {
             text.push_str("\n[Service]\nRestart=no\n");
         }
         Self { file: folder.join(format!("{unit}.d")).join(OVERRIDE), text }
+    }
+
+    /// Whether the cluster has started the unit, and has not stopped it yet.
+    pub(super) fn exists(&self) -> bool {
+        self.file.exists()
     }
 
     /// Writes it. systemd has to reload then.

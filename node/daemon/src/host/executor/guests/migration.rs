@@ -19,6 +19,7 @@ const ABORT_AGAIN: Duration = Duration::from_secs(1);
 impl GuestRun {
     pub(super) async fn migrate(&self, order: &str, call: Pending<Outcome>) -> Outcome {
         let Some(guest) = self.find().await else { return call.await };
+        self.begin_migration(&guest);
         let mut is_cancelled = false;
         let outcome = tokio::select! {
             outcome = call => outcome,

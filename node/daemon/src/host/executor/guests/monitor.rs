@@ -74,7 +74,10 @@ impl GuestRun {
     /// Asks for the state of a guest. If the hypervisor is silent, this host has a warning until it answers.
     async fn state_of(&self, guest: Option<&Guest>) -> GuestState {
         let name = guest.map(|guest| guest.name.clone());
-        let state = self.hypervisor.state_of(name.as_deref()).await;
+        let state = match guest {
+            Some(guest) => self.present_state(guest).await,
+            None => self.hypervisor.state_of(None).await,
+        };
         if let GuestState::Unknown(why) = &state {
             self.warn_of_silence(name, why.clone());
         }

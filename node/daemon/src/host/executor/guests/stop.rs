@@ -25,7 +25,7 @@ impl GuestRun {
         let guest = self.find().await;
         let was_unseen = self.guests.known().unseen.remove(&self.operation.resource);
         match &guest {
-            Some(guest) => self.discard_if_frozen(&guest.name).await,
+            Some(guest) => self.discard_if_frozen(guest).await,
             None if was_unseen => return Outcome::error(UNSEEN),
             None => {}
         }
@@ -47,8 +47,8 @@ impl GuestRun {
     }
 
     /// A half of a migration cannot shut down. The agent would wait for that until its timeout.
-    async fn discard_if_frozen(&self, guest: &str) {
-        let state = self.hypervisor.state_of(Some(guest)).await;
+    async fn discard_if_frozen(&self, guest: &Guest) {
+        let (state, guest) = (self.present_state(guest).await, &guest.name);
         if matches!(state, GuestState::Stranded | GuestState::Incomplete)
             && let Err(error) = self.hypervisor.destroy(guest).await
         {

@@ -35,7 +35,10 @@ impl Host {
         let mut write = Command::new("sh");
         write.args(["-c", "printf %s \"$1\" >\"$0\""]).arg(&virsh).arg(VIRSH).status().unwrap();
         std::fs::set_permissions(&virsh, std::fs::Permissions::from_mode(0o755)).unwrap();
-        let guests = Guests { virsh, ..Guests::new(Warnings::default(), demands.subscribe()) };
+        let guests = Guests {
+            virsh,
+            ..Guests::new(folder.path(), Warnings::default(), demands.subscribe())
+        };
         let (config, name) = ("/nowhere/db.xml".into(), "db".into());
         let guest = Guest { config, name, process: Process::of(qemu.id()) };
         guests.known().guests.insert(operation("stop").resource, guest);
@@ -222,6 +225,7 @@ async fn a_monitor_is_repeated_while_libvirt_lists_a_guest_whose_process_has_end
 async fn a_migration_is_shown_and_only_the_cancellation_of_its_own_order_aborts_it() {
     for (cancelled, is_aborted) in [("7:1", true), ("6:1", false)] {
         let host = Host::new("");
+        host.answers("domjobinfo", "echo 'operation: 5'");
         host.demands.send_modify(|demand| demand.cancelled = Some(cancelled.into()));
         let aborted = host.folder.path().join("domjobabort.called");
         let mut warnings = host.guests.warnings.subscribe();
@@ -236,6 +240,29 @@ async fn a_migration_is_shown_and_only_the_cancellation_of_its_own_order_aborts_
         assert_eq!(outcome.reason.contains("cancelled"), is_aborted);
         assert_eq!(host.warnings(), []);
     }
+}
+
+#[tokio::test]
+async fn a_cancellation_spares_a_backup_for_which_the_migration_waits() {
+    let host = Host::new("");
+    host.answers("domjobinfo", "echo 'operation: 9'");
+    host.run_of(&operation("migrate_to")).hypervisor.abort_migration("db").await.unwrap_err();
+    assert!(!host.was_asked("domjobabort"));
+}
+
+#[tokio::test]
+async fn a_guest_that_was_restored_paused_is_only_stranded_after_an_order_to_migrate() {
+    let mut host = Host::new("");
+    host.has_state("paused (migrating)");
+    host.attend(&operation("start"), ResultCode::OK).await;
+    // As after a restart of the executor.
+    host.guests.resident = StoredSet::open(host.folder.path().join(RESIDENT));
+    assert_eq!(host.attend(&monitor(), ResultCode::OK).await.code, ResultCode::OK);
+    assert!(matches!(host.warnings()[..], [Verdict::Paused { .. }]));
+    host.attend(&operation("stop"), ResultCode::UNKNOWN_ERROR).await;
+    assert!(!host.was_asked("destroy"));
+    host.attend(&operation("migrate_to"), ResultCode::UNKNOWN_ERROR).await;
+    assert_eq!(host.attend(&monitor(), ResultCode::OK).await.code, ResultCode::UNKNOWN_ERROR);
 }
 
 #[tokio::test]

@@ -21,10 +21,12 @@ pub(super) enum BadDefinition {
     Unreadable(#[from] std::io::Error),
     #[error("{0}")]
     Malformed(#[from] ParseError),
-    #[error("it has no valid <{0}>: use the output of `virsh dumpxml GUEST`")]
+    #[error(
+        "it has no valid <{0}>: use the output of `virsh dumpxml --inactive --security-info GUEST`"
+    )]
     Lacks(&'static str),
     #[error(
-        "the agent only finds <name> on a line of its own: use the output of `virsh dumpxml GUEST`"
+        "the agent only finds <name> on a line of its own: use the output of `virsh dumpxml --inactive --security-info GUEST`"
     )]
     HiddenName,
 }
