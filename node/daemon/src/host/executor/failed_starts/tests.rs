@@ -2,6 +2,8 @@
 
 use std::sync::mpsc;
 
+use lockstep_model::orders::Status;
+
 use super::*;
 use crate::host::agent::tests::{install, operation, site};
 use crate::host::agent::{Agents, Run};
