@@ -20,7 +20,7 @@ for machine in "${machines[@]}"; do
         install /dev/stdin "$work/$machine/root/usr/local/sbin/nightly"
 done
 cluster resource create db ocf:heartbeat:Stateful --promotable --wait
-type_section docs/operate/everyday.md "A nightly job on the primary's machine"
+type_section docs/reference/agents.md "A nightly job on the primary's machine"
 host=$(on n1 crm_resource --locate --resource nightly | grep -o 'n[123]$') other=n1
 [ "$host" != n1 ] || other=n2
 on "$host" systemctl start --no-block nightly.service
