@@ -41,7 +41,7 @@ pub(crate) fn likely_pid_files(operation: &Operation) -> impl Iterator<Item = Pa
     file.into_iter().chain([operation.resource.as_str()]).filter_map(pid_file_of)
 }
 
-fn pid_file_of(guest: &str) -> Option<PathBuf> {
+pub(crate) fn pid_file_of(guest: &str) -> Option<PathBuf> {
     (!guest.contains('/')).then(|| Path::new(PID_FILES).join(format!("{guest}.pid")))
 }
 

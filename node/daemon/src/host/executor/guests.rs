@@ -30,6 +30,7 @@ use crate::host::agent::Pending;
 use crate::host::agent::libvirt::{self, Hypervisor};
 
 const RESIDENT: &str = "resident-guests.json";
+const NAMES: &str = "guest-names.json";
 /// The longest time that the hypervisor gets for an answer, and the storage for a definition.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
 /// The shortest such time, for operations with short timeouts.
@@ -44,6 +45,8 @@ pub(super) struct Guests {
     known: Arc<Mutex<Known>>,
     /// The guests that were started here, and have not been told to migrate, each as the id and start time of its process.
     resident: StoredSet<(u32, u64)>,
+    /// The definition and the name of each guest that was found. The next executor may be unable to read that file.
+    names: StoredSet<(String, String)>,
 }
 
 #[derive(Default)]
@@ -82,7 +85,15 @@ impl Guests {
     /// `folder` is that of the executor.
     pub(super) fn new(folder: &Path, warnings: Warnings, demands: watch::Receiver<Demand>) -> Self {
         let resident = StoredSet::open(folder.join(RESIDENT));
-        Self { virsh: libvirt::VIRSH.into(), warnings, demands, known: Arc::default(), resident }
+        let names = StoredSet::open(folder.join(NAMES));
+        Self {
+            virsh: libvirt::VIRSH.into(),
+            warnings,
+            demands,
+            known: Arc::default(),
+            resident,
+            names,
+        }
     }
 
     pub(super) fn rename(&self, old: &str, new: &str) {
@@ -155,20 +166,35 @@ impl GuestRun {
         let operation = self.operation.clone();
         // Without a definition, a name is only evidence where the guest should be.
         let may_guess = self.is_held || operation.task == "migrate_from";
+        let guesses = if may_guess { self.likely_pid_files() } else { Vec::new() };
         let search = spawn_blocking(move || {
             let (name, process) = match libvirt::pid_file(&operation) {
                 Some(file) => process_in(&file),
-                None if may_guess => {
-                    libvirt::likely_pid_files(&operation).find_map(|file| process_in(&file))
-                }
-                None => None,
+                None => guesses.iter().find_map(|file| process_in(file)),
             }?;
             let config = operation.parameter("config")?.to_owned();
             Some(Guest { config, name, process }).filter(Guest::runs)
         });
         let guest = timeout(self.hypervisor.answer_time, search).await.ok()?.ok()??;
-        self.guests.known().guests.insert(self.operation.resource.clone(), guest.clone());
+        self.remember(guest.clone());
         Some(guest)
+    }
+
+    fn remember(&self, guest: Guest) {
+        self.guests.names.change(|all| {
+            all.retain(|(config, _)| *config != guest.config);
+            all.insert((guest.config.clone(), guest.name.clone()));
+        });
+        self.guests.known().guests.insert(self.operation.resource.clone(), guest);
+    }
+
+    /// The pid file for the name that the definition had last, and those for other likely names.
+    fn likely_pid_files(&self) -> Vec<PathBuf> {
+        let config = self.operation.parameter("config");
+        let is_own = |(known, _): &&(String, String)| config == Some(known.as_str());
+        let last =
+            self.guests.names.change(|all| libvirt::pid_file_of(&all.iter().find(is_own)?.1));
+        last.into_iter().chain(libvirt::likely_pid_files(&self.operation)).collect()
     }
 
     /// The guest that was found last. With another definition, the resource means another guest.
@@ -178,7 +204,8 @@ impl GuestRun {
     }
 
     fn forget(&self) {
-        if self.latest().is_some() {
+        if let Some(Guest { config, name, .. }) = self.latest() {
+            self.guests.names.change(|all| all.remove(&(config, name)));
             self.guests.known().guests.remove(&self.operation.resource);
         }
     }

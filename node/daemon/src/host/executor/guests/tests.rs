@@ -345,3 +345,17 @@ fn only_an_operation_of_the_same_guest_concerns_a_process() {
     let guest = host.run_of(&operation("stop")).latest().unwrap();
     assert!(guest.runs() && !Guest { name: "d".into(), ..guest }.runs());
 }
+
+#[test]
+fn the_next_executor_knows_the_name_of_a_guest_without_its_definition() {
+    let host = Host::new("");
+    let run = host.run_of(&monitor());
+    run.remember(Guest { name: "accounts".into(), ..run.latest().unwrap() });
+    let first_guess = || {
+        let next = Guests::new(host.folder.path(), Warnings::default(), host.demands.subscribe());
+        next.run_of(&monitor(), true, || ()).unwrap().likely_pid_files().remove(0)
+    };
+    assert!(first_guess().ends_with("accounts.pid"));
+    run.forget();
+    assert!(first_guess().ends_with("db.pid"));
+}
