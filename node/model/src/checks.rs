@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::command::RolloutJob;
 use crate::cluster::nodes::hidden_attributes;
+use crate::cluster::nodes::prerequisites::{self, Question};
 use crate::cluster::rollout::{Rollout, Stage};
 use crate::cluster::{base_name, view};
 use crate::edit;
@@ -61,6 +62,9 @@ pub struct Demand {
     pub cancelled: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<NameTrial>,
+    /// The links and file systems that have a fault on some node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub questions: Vec<Question>,
 }
 
 /// Asks whether agents find their services under new names. Some name a container or a file after the resource. Under
@@ -209,9 +213,10 @@ pub enum Verdict {
         /// Whether the check goes on with an earlier address.
         is_checked: bool,
     },
-    /// The service runs, and its address is on this link, which is down.
-    LinkDown {
-        link: String,
+    /// The file system with the service's data, which is mounted at this folder, has little or no room left.
+    DiskFills {
+        folder: String,
+        is_full: bool,
     },
     /// The machine's hypervisor does not answer.
     NoHypervisor {
@@ -395,6 +400,7 @@ pub(crate) fn restrict(view: &mut Document, readable: &BTreeSet<&str>) {
             view.remove(pair);
         }
     }
+    prerequisites::restrict(view, readable);
     edit_findings(view, |findings| {
         findings.retain(|finding| match &finding.subject {
             Subject::Service { resource: id } | Subject::Device { device: id, .. } => {

@@ -19,6 +19,7 @@ mod loops;
 mod migrations;
 mod nodes;
 mod past;
+mod prerequisites;
 mod primaries;
 pub mod replicas;
 mod restricted;
@@ -273,6 +274,7 @@ impl Seen<'_> {
         unfenced::add_waiting(self, &mut overview);
         stalled::add_idle(self, past, &mut overview);
         settings::add(self, &mut overview);
+        prerequisites::add(self, &mut overview);
         checks::add(self, past, &mut overview);
         surplus::add(self, &mut overview);
         unwatched::add(self, &mut overview);

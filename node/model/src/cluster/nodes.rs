@@ -7,12 +7,14 @@ pub mod hidden_attributes;
 pub(super) mod journals;
 pub(super) mod locks;
 pub(super) mod old_log;
+pub mod prerequisites;
 pub mod remote;
 pub mod removal;
 pub(super) mod renames;
 pub(super) mod retries;
 pub(super) mod succession;
 pub(super) mod unanswered;
+pub mod unfit;
 pub mod unsteady;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -16,3 +16,4 @@ mod self_fencing;
 mod stories;
 mod succession;
 mod unanswered;
+mod unfit;

@@ -97,8 +97,8 @@ fn defect(
         (Subject::Service { resource }, Verdict::Unresolved { why, is_checked }) => {
             unresolved(base_name(resource), &on, why, *is_checked)
         }
-        (Subject::Service { resource }, Verdict::LinkDown { link }) => {
-            link_down(base_name(resource), &on, link)
+        (Subject::Service { resource }, Verdict::DiskFills { folder, is_full }) => {
+            disk_fills(base_name(resource), &on, folder, *is_full)
         }
         (Subject::Service { resource }, Verdict::Wraps(wrapper)) => {
             wraps(base_name(resource), &on, wrapper)
@@ -171,12 +171,17 @@ fn unresolved(id: &str, on: &str, why: &str, is_checked: bool) -> Problem {
         .advised(format!("repair the name service of {on}, or give the check an IP address"))
 }
 
-fn link_down(id: &str, on: &str, link: &str) -> Problem {
-    Problem::new(Severity::Error, format!("The address of {id} cannot be reached on {on}"))
-        .because(&format!("its link {link} is down, and its monitor does not notice that"))
+fn disk_fills(id: &str, on: &str, folder: &str, is_full: bool) -> Problem {
+    let (severity, state, room) = if is_full {
+        (Severity::Error, "full", "no")
+    } else {
+        (Severity::Warning, "nearly full", "little")
+    };
+    Problem::new(severity, format!("The disk of {id} is {state} on {on}"))
+        .because(&format!("{folder} has {room} room left"))
         .of(id)
-        .advised(format!("bring {link} up on {on}, or move {id} away:"))
-        .helped_by(CommandLine::new("lockstep resource move").arg(id))
+        .advised(format!("free some space on {on}, or enlarge the disk. This shows what is left:"))
+        .helped_by(CommandLine::new("df -h --output=size,avail,iavail").arg(folder))
 }
 
 fn wraps(id: &str, on: &str, wrapper: &Wrapper) -> Problem {

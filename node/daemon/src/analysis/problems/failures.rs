@@ -192,7 +192,9 @@ fn counted(seen: &Seen<'_>, name: &str, nodes: &[String]) -> u64 {
 }
 
 fn counted_on(seen: &Seen<'_>, name: &str, node: &str) -> u64 {
-    fail_count(seen, name, node, |attribute| !attribute.ends_with(failures::TOP_UP))
+    fail_count(seen, name, node, |attribute| {
+        ![failures::TOP_UP, failures::UNFIT].iter().any(|it| attribute.ends_with(it))
+    })
 }
 
 fn fail_count(seen: &Seen<'_>, name: &str, node: &str, counts: fn(&str) -> bool) -> u64 {

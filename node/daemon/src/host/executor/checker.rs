@@ -332,7 +332,7 @@ fn printable(mut verdict: Verdict) -> Verdict {
     | Verdict::Unresolved { why, .. }
     | Verdict::NoHypervisor { why }
     | Verdict::Paused { why }
-    | Verdict::LinkDown { link: why }
+    | Verdict::DiskFills { folder: why, .. }
     | Verdict::CannotMigrate { why, .. } = &mut verdict
     {
         *why = for_log(why).into_owned();

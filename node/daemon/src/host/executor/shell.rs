@@ -425,7 +425,7 @@ impl Shell {
             store,
             runner: Runner {
                 agents: agents.clone(),
-                containers: Containers::new(folder.join("containers"), &site, relay),
+                containers: Containers::new(folder.join("containers"), &site, relay.clone()),
                 survivors: Survivors::open(&folder),
                 failed_starts: FailedStarts::open(&folder, &site, logins.clone()),
                 leftovers: Leftovers::default(),
@@ -452,7 +452,13 @@ impl Shell {
             told: None,
             simulates: site.stand_in,
             leaving: false,
-            watcher: Watcher::start(&folder, agents, watching.subscribe(), demands.subscribe()),
+            watcher: Watcher::start(
+                &folder,
+                agents,
+                relay,
+                watching.subscribe(),
+                demands.subscribe(),
+            ),
             watching,
             demands,
         }

@@ -2,22 +2,28 @@
 //!
 //! A symptom only makes a monitor due. The agent still decides, so a wrong symptom costs one monitor, and a missed one
 //! is found by polling. Only a health check decides by itself, and [the hypervisor of a guest](super::guests).
+//! Faults of links and file systems go to the cluster as [`prerequisites`].
 
+mod background;
 mod health_checks;
 mod held_failures;
 mod host_addresses;
 mod kernel;
 mod local_faults;
+mod mounts;
 mod names;
+mod prerequisites;
 mod processes;
+mod space;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use lockstep_base::process::Process;
-use lockstep_model::checks::{Demand, Verdict, is_libvirt};
+use lockstep_model::checks::{Demand, is_libvirt};
 use lockstep_model::cluster::base_name;
 use lockstep_model::executor::{Executor, Input, RunId, StartRun};
 use lockstep_model::orders::{Operation, OrderKey};
@@ -26,19 +32,26 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
 
 use self::health_checks::HealthChecks;
 use self::held_failures::HeldFailures;
-use self::kernel::DeadAddresses;
+use self::kernel::Network;
 use self::local_faults::LocalFaults;
 use self::names::Names;
+use self::prerequisites::InUse;
+use self::space::Space;
 use super::guests::{GuestRun, Guests};
 use super::leftovers::Force;
-use super::warnings::{Topic, Warning, Warnings};
+use super::relay::Relay;
+use super::warnings::Warnings;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending};
 
 /// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
 const MAX_WAITING: usize = 1024;
+
+/// Least time between two listings of what the running services use. A listing after each step would cost too much.
+const LISTING_PAUSE: Duration = Duration::from_millis(500);
 
 /// The settings of the resources that are not watched in the usual way, by their configured ids.
 pub(super) type Settings = BTreeMap<String, Watching>;
@@ -115,9 +128,10 @@ pub(super) struct Watcher {
     local_faults: LocalFaults,
     names: Names,
     warnings: Warnings,
-    dead_addresses: watch::Receiver<DeadAddresses>,
-    /// The warnings about such addresses, by resource.
-    unreachable: BTreeMap<String, Warning>,
+    space: Space,
+    in_use: watch::Sender<InUse>,
+    /// When that is listed again, if the core has taken a step since the last listing.
+    listing_due: Option<Instant>,
     /// The resources whose health checks fail, until they are stopped.
     unresponsive: BTreeSet<String>,
     /// The runs that may leave processes behind, each with the agent's process once there is one.
@@ -132,14 +146,19 @@ impl Watcher {
     pub(super) fn start(
         folder: &Path,
         agents: Agents,
+        relay: Relay,
         settings: watch::Receiver<Settings>,
         demands: watch::Receiver<Demand>,
     ) -> Self {
         let (send, symptoms) = mpsc::channel(MAX_WAITING);
         let (reporter, warnings) = (Reporter(send), Warnings::default());
-        let (dead, dead_addresses) = watch::channel(DeadAddresses::new());
+        let (network, in_use) = (watch::Sender::new(Network::new()), watch::Sender::default());
+        let conditions =
+            prerequisites::watch(relay, in_use.subscribe(), network.subscribe(), demands.clone());
+        let mut of_kernel = kernel::watch(&reporter, network);
+        of_kernel.spawn(conditions);
         Self {
-            _of_kernel: kernel::watch(&reporter, dead),
+            _of_kernel: of_kernel,
             agents,
             reporter,
             symptoms,
@@ -149,9 +168,10 @@ impl Watcher {
             held_failures: HeldFailures::default(),
             local_faults: LocalFaults::default(),
             names: Names::default(),
+            space: Space::start(warnings.clone()),
             warnings,
-            dead_addresses,
-            unreachable: BTreeMap::new(),
+            in_use,
+            listing_due: None,
             unresponsive: BTreeSet::new(),
             runs: BTreeMap::new(),
             of_processes: BTreeMap::new(),
@@ -163,12 +183,12 @@ impl Watcher {
         self.warnings.clone()
     }
 
-    /// The next symptom; `None` when the settings or the state of a link have changed.
+    /// The next symptom; `None` when the settings have changed, or a listing is due.
     pub(super) async fn next(&mut self) -> Option<Symptom> {
         tokio::select! {
             symptom = self.symptoms.recv() => symptom,
             Ok(()) = self.settings.changed() => None,
-            Ok(()) = self.dead_addresses.changed() => None,
+            () = sleep_until(self.listing_due.unwrap_or_else(Instant::now)), if self.listing_due.is_some() => None,
         }
     }
 
@@ -231,6 +251,7 @@ impl Watcher {
     pub(super) fn screen(&mut self, mut input: Input, now_ms: u64) -> Option<Input> {
         if let Input::Ended { run, outcome } = &mut input {
             self.local_faults.run_ended(*run, outcome, now_ms);
+            self.space.run_ended(*run, outcome);
         }
         let has_daemon = |resource: &str| {
             self.settings.borrow().get(base_name(resource)).is_none_or(|it| !it.is_off)
@@ -244,27 +265,20 @@ impl Watcher {
 
     /// Begins and ends health checks, after a step of the core. Returns the inputs that it has to take.
     pub(super) fn follow(&mut self, core: &Executor) -> Vec<Input> {
-        self.warn_of_dead_links(core);
+        self.list_what_is_in_use(core);
         self.guests.retain_warnings(|guest| core.running_services().any(|(it, _)| it == guest));
         self.health_checks.follow(core, &self.settings.borrow(), &self.reporter.0, &self.warnings)
     }
 
-    /// Warns of each running service whose address is on a link that is down. Agents only look for the address.
-    fn warn_of_dead_links(&mut self, core: &Executor) {
-        let mut earlier = std::mem::take(&mut self.unreachable);
-        for (address, link) in &*self.dead_addresses.borrow() {
-            for monitor in
-                core.monitors_of_running().filter(|it| Symptom::AddressGone(*address).concerns(it))
-            {
-                let resource = &monitor.resource;
-                self.unreachable.entry(resource.clone()).or_insert_with(|| {
-                    let new = || Warning::new(&self.warnings, resource, Topic::Link);
-                    let warning = earlier.remove(resource).unwrap_or_else(new);
-                    warning.raise(Verdict::LinkDown { link: link.clone() });
-                    warning
-                });
-            }
+    fn list_what_is_in_use(&mut self, core: &Executor) {
+        let now = Instant::now();
+        if now < *self.listing_due.get_or_insert(now + LISTING_PAUSE) {
+            return;
         }
+        self.listing_due = None;
+        let found = InUse::of(core.monitors_of_running());
+        self.in_use.send_if_modified(|known| std::mem::replace(known, found) != *known);
+        self.space.keep(&core.running_services().map(|(resource, _)| resource).collect());
     }
 
     /// Which processes of a resource may be killed in this run.
@@ -294,6 +308,7 @@ impl Watcher {
         let &StartRun { run, ref order, ref operation, .. } = start;
         let Operation { resource, agent, .. } = operation;
         self.local_faults.run_begins(run, operation);
+        self.space.run_begins(run, operation);
         if agent.class == "stonith" || agent.provider.as_deref() == Some(BUNDLED_PROVIDER) {
             return;
         }

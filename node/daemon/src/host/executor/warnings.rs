@@ -10,7 +10,7 @@ use tokio::sync::watch;
 pub(super) enum Topic {
     WarmUp,
     Name,
-    Link,
+    Space,
     Guest,
     Migration,
 }

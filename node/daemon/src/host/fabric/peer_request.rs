@@ -12,6 +12,7 @@ use bincode::{Decode, Encode};
 use lockstep_base::codec::{self, CodecError};
 use lockstep_model::checks::{Demand, Report};
 use lockstep_model::cluster::command::{RequestId, RolloutStep};
+use lockstep_model::cluster::nodes::prerequisites::Condition;
 use lockstep_model::controller::health::Health;
 use lockstep_model::orders::Capacity;
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,7 @@ const GUEST: Route = (true, "/v1/guest");
 const WATCH_CHECKS: Route = (true, "/v1/checks/watch");
 const LIST_CHECKS: Route = (true, "/v1/checks/list");
 const REPORT_CHECKS: Route = (true, "/v1/checks/report");
+const REPORT_CONDITIONS: Route = (true, "/v1/checks/conditions");
 const ROLLOUT: Route = (true, "/v1/checks/rollout");
 const OWN_FACTS: Route = (false, "/v1/own-facts");
 const CIB_OFFER: Route = (false, "/v1/cib-offer");
@@ -53,6 +55,8 @@ pub(crate) enum PeerRequest {
     ListChecks,
     /// From an executor: replicate the results of its checks.
     ReportChecks(Report),
+    /// From an executor: replicate what its kernel says about the links and file systems of services.
+    ReportConditions(Vec<Condition>),
     /// From an executor: confirm that its part in a rolling restart still has this version, and take the step.
     Rollout { version: u64, step: Option<RolloutStep> },
     /// From an executor: list the resources that are not watched in the usual way.
@@ -134,6 +138,7 @@ impl PeerRequest {
             Self::WatchChecks(known) => (WATCH_CHECKS, json(known)),
             Self::ListChecks => (LIST_CHECKS, json(&())),
             Self::ReportChecks(report) => (REPORT_CHECKS, json(report)),
+            Self::ReportConditions(all) => (REPORT_CONDITIONS, json(all)),
             Self::Rollout { version, step } => (ROLLOUT, json(&(version, step))),
             Self::ListWatching => (LIST_WATCHING, Vec::new()),
             Self::ListUnits => (LIST_UNITS, Vec::new()),
@@ -165,6 +170,7 @@ impl PeerRequest {
             WATCH_CHECKS => Self::WatchChecks(from_slice(body)?),
             LIST_CHECKS => Self::ListChecks,
             REPORT_CHECKS => Self::ReportChecks(from_slice(body)?),
+            REPORT_CONDITIONS => Self::ReportConditions(from_slice(body)?),
             ROLLOUT => from_slice(body).map(|(version, step)| Self::Rollout { version, step })?,
             LIST_WATCHING => Self::ListWatching,
             LIST_UNITS => Self::ListUnits,

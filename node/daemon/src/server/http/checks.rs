@@ -10,6 +10,7 @@ use lockstep_model::checks::{
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
+use lockstep_model::cluster::nodes::prerequisites::{self, CONDITIONS, Condition};
 use lockstep_model::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE, disk_mark};
 use lockstep_model::cluster::plans::transition::Progress;
 use lockstep_model::units;
@@ -178,6 +179,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
     let reports: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, REPORT).collect();
     let cancelled: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, CANCEL).collect();
     let trials: BTreeMap<&str, &str> = hidden_attributes::of_all_nodes(cib, TRIAL).collect();
+    let questions = prerequisites::questions(cib);
     let is_open = |order: &&str| {
         cluster.transition().is_some_and(|plan| {
             let mut open = plan.ready().filter(|at| plan.progress(*at) == Progress::Waiting);
@@ -192,6 +194,7 @@ fn demands(cluster: &Cluster) -> BTreeMap<String, Demand> {
         chore: Chore::of(cluster.rollout(), node),
         cancelled: cancelled.get(node.as_str()).copied().filter(is_open).map(str::to_owned),
         trial: trials.get(node.as_str()).and_then(|trial| serde_json::from_str(trial).ok()),
+        questions: questions.clone(),
     };
     cluster.nodes().keys().map(|node| (node.clone(), demand(node))).collect()
 }
@@ -255,6 +258,28 @@ pub(crate) async fn record(core: &CoreHandle, node: &str, report: &Report) -> Op
     let name = REPORT.to_owned();
     let command = Command::HoldAttribute { node, name, value: Some(text), delay_ms: None };
     json(&core.submit(command).await.ok()?)
+}
+
+/// Replicates what a node's kernel says about links and file systems, if that has changed. A change leads to a plan.
+pub(crate) async fn record_conditions(
+    core: &CoreHandle,
+    node: &str,
+    conditions: &[Condition],
+) -> Option<Answer> {
+    let value = (!conditions.is_empty()).then_some(serde_json::to_string(conditions).ok()?);
+    change::check(&[], value.as_deref()).ok()?;
+    if core.behind(Asker::Operator).await.is_some() {
+        return None;
+    }
+    let (asked, new) = (node.to_owned(), value.clone());
+    let is_known = core.ask(move |view| {
+        hidden_attributes::latest(view.cluster().cib(), &asked, CONDITIONS) == new.as_deref()
+    });
+    if !is_known.await? {
+        let (node, name) = (node.to_owned(), CONDITIONS.to_owned());
+        core.submit(Command::HoldAttribute { node, name, value, delay_ms: None }).await.ok()?;
+    }
+    json(&())
 }
 
 /// Confirms that a node's chore is still at this version, and takes the step that the node reports, if any.

@@ -49,6 +49,12 @@ pub(super) enum Standing {
     Absent,
 }
 
+/// A change of the engine's input that can be tried.
+pub(super) trait Reversible {
+    fn make(&self, cib: &mut Document);
+    fn undo(&self, cib: &mut Document);
+}
+
 /// A change of a transient attribute, which is only made if it does no harm.
 pub(in crate::cluster) struct Change {
     node: String,
@@ -208,9 +214,9 @@ pub(in crate::cluster) fn expire_failures(
 }
 
 /// Makes as many changes as the services allow, and prefers the first ones. Returns the prospects, if it has made any.
-fn make_harmless(
+pub(super) fn make_harmless(
     cib: &mut Cib,
-    changes: &[&Change],
+    changes: &[&impl Reversible],
     now: Timestamp,
     is_harmless: impl Fn(&Prospects) -> bool,
 ) -> Option<Prospects> {
@@ -357,12 +363,14 @@ impl Failures {
 }
 
 impl Change {
-    fn make(&self, cib: &mut Document) {
-        attributes::set_transient(cib, &self.node, &self.name, self.to.as_deref());
-    }
-
     fn is_made(&self, cib: &Document) -> bool {
         attributes::transient(cib, &self.node, &self.name) == self.to.as_deref()
+    }
+}
+
+impl Reversible for Change {
+    fn make(&self, cib: &mut Document) {
+        attributes::set_transient(cib, &self.node, &self.name, self.to.as_deref());
     }
 
     fn undo(&self, cib: &mut Document) {

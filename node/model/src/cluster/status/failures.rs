@@ -21,6 +21,9 @@ pub const PLAYED: &str = "asyncmon";
 /// The task and interval in the name of a fail count that stands for no failures, and only keeps a resource off a node.
 pub const TOP_UP: &str = "unanswered_0";
 
+/// The same for a node on which a link or a file system of the resource has a fault.
+pub const UNFIT: &str = "unfit_0";
+
 /// The same for the attributes that keep failures from banning a node, or from expiring.
 pub const CORRECTION: &str = "correction_0";
 

@@ -6,6 +6,7 @@ use crate::cluster::event::What;
 use crate::cluster::fencing::access::{devices_in_use, outdate_unfencings};
 use crate::cluster::fencing::requests::show_request_to_engine;
 use crate::cluster::nodes::hidden_attributes::{self, hidden};
+use crate::cluster::nodes::prerequisites::CONDITIONS;
 use crate::cluster::nodes::unsteady::{
     EMPTIED, HINDRANCES, STANDBY, UNSTEADY, remember, remembered,
 };
@@ -87,6 +88,23 @@ impl Cluster {
         status::bump(&mut self.cib.xml, "num_updates");
         self.interrupt(&format!("the fencing of {node} was requested"), news);
         news.push(What::FencingRequested { node });
+        Ok(())
+    }
+
+    /// Sets a value that the engine does not see. Only the conditions of links and file systems call for a plan.
+    pub(in crate::cluster) fn hold_attribute(
+        &mut self,
+        node: &str,
+        name: &str,
+        value: Option<&str>,
+        delay_ms: Option<u64>,
+        news: &mut Vec<What>,
+    ) -> Result<(), Refusal> {
+        hidden_attributes::hold_attribute(&mut self.cib, node, name, value, delay_ms)?;
+        if name == CONDITIONS {
+            status::bump(&mut self.cib.xml, "num_updates");
+            self.interrupt(&format!("{node} has reported on links and file systems"), news);
+        }
         Ok(())
     }
 

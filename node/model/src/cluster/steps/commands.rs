@@ -4,7 +4,6 @@ use super::configuration::{patch, replace};
 use crate::cluster::command::{Command, Entry, NodeNews};
 use crate::cluster::event::What;
 use crate::cluster::fencing::records::FencingRecord;
-use crate::cluster::nodes::hidden_attributes::hold_attribute;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, Leadership, life};
 
@@ -139,7 +138,7 @@ impl Cluster {
             }
             Command::FencedItself { key } => self.fenced_itself(key, news),
             Command::HoldAttribute { node, name, value, delay_ms } => {
-                hold_attribute(&mut self.cib, &node, &name, value.as_deref(), delay_ms)
+                self.hold_attribute(&node, &name, value.as_deref(), delay_ms, news)
             }
             Command::ReleaseAttribute { name } => self.release_attribute(&name, news),
             Command::Fail { node, resource } => self.fail(&node, &resource, news),

@@ -23,6 +23,7 @@ use crate::cluster::nodes::failing::{avoid_failures, expire_failures};
 use crate::cluster::nodes::retries::retry_failed_starts;
 use crate::cluster::nodes::succession::prefer_replicas;
 use crate::cluster::nodes::unanswered::{forget_answered, forgive_unanswered};
+use crate::cluster::nodes::unfit::{avoid_faults, lift_bans};
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::{Cluster, status};
@@ -145,6 +146,7 @@ impl Cluster {
 
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
     pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
+        lift_bans(&mut self.cib.xml);
         let unanswered = forgive_unanswered(&mut self.cib);
         let emptied = lift_restrictions(&mut self.cib);
         forget_answered(&mut self.cib, &unanswered);
@@ -157,6 +159,9 @@ impl Cluster {
         let retried = expire_failures(&mut self.cib, &expiries, now);
         for service in [retried, retry_failed_starts(&mut self.cib, now)].concat() {
             self.migrations.doubt_absence(&self.plans, &service);
+        }
+        if CurePolicy::of(&self.cib) == CurePolicy::Act {
+            avoid_faults(&mut self.cib, now);
         }
     }
 }

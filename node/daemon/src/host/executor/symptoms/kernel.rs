@@ -26,21 +26,20 @@ const MOUNTS: &str = "/proc/self/mounts";
 /// Pause after each reading of a list, for machines on which containers come and go.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The addresses whose links are down, each with its link.
-pub(super) type DeadAddresses = BTreeMap<IpAddr, String>;
-
 /// The interfaces of this machine, by name.
-type Network = BTreeMap<String, Interface>;
+pub(super) type Network = BTreeMap<String, Interface>;
 
-#[derive(Default)]
-struct Interface {
-    is_running: bool,
-    addresses: BTreeSet<IpAddr>,
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Interface {
+    /// Whether it is up, and has a carrier.
+    pub(super) is_running: bool,
+    /// Each with its network mask.
+    pub(super) addresses: BTreeMap<IpAddr, IpAddr>,
 }
 
-pub(super) fn watch(reporter: &Reporter, dead: watch::Sender<DeadAddresses>) -> JoinSet<()> {
+pub(super) fn watch(reporter: &Reporter, present: watch::Sender<Network>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
-    tasks.spawn(logged("addresses and links", watch_network(reporter.clone(), dead)));
+    tasks.spawn(logged("addresses and links", watch_network(reporter.clone(), present)));
     tasks.spawn(logged("mounts", watch_mounts(reporter.clone())));
     tasks
 }
@@ -51,7 +50,7 @@ async fn logged(what: &str, watch: impl Future<Output = io::Result<()>>) {
     }
 }
 
-async fn watch_network(reporter: Reporter, dead: watch::Sender<DeadAddresses>) -> io::Result<()> {
+async fn watch_network(reporter: Reporter, present: watch::Sender<Network>) -> io::Result<()> {
     let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
     let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, flags, None)?;
     let groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
@@ -61,8 +60,9 @@ async fn watch_network(reporter: Reporter, dead: watch::Sender<DeadAddresses>) -
     loop {
         let now = spawn_blocking(network).await??;
         losses(&before, &now).into_iter().for_each(|lost| reporter.report(lost));
-        let found = dead_addresses(&now);
-        dead.send_if_modified(|dead| std::mem::replace(dead, found) != *dead);
+        if now != before {
+            present.send_replace(now.clone());
+        }
         before = now;
         sleep(PAUSE).await;
         socket.readable().await?.clear_ready();
@@ -84,10 +84,10 @@ async fn watch_mounts(reporter: Reporter) -> io::Result<()> {
 
 /// The symptoms of a change of the interfaces.
 fn losses(before: &Network, now: &Network) -> Vec<Symptom> {
-    let present: BTreeSet<_> = now.values().flat_map(|it| &it.addresses).collect();
+    let present: BTreeSet<_> = now.values().flat_map(|it| it.addresses.keys()).collect();
     let mut losses = Vec::new();
     for (link, earlier) in before {
-        let gone = earlier.addresses.iter().filter(|it| !present.contains(it)).copied();
+        let gone = earlier.addresses.keys().filter(|it| !present.contains(it)).copied();
         let Some(later) = now.get(link) else {
             losses.push(Symptom::LinkRemoved { link: link.clone(), addresses: gone.collect() });
             continue;
@@ -100,21 +100,17 @@ fn losses(before: &Network, now: &Network) -> Vec<Symptom> {
     losses
 }
 
-fn dead_addresses(network: &Network) -> DeadAddresses {
-    let down = network.iter().filter(|(_, interface)| !interface.is_running);
-    down.flat_map(|(link, it)| it.addresses.iter().map(|address| (*address, link.clone())))
-        .collect()
-}
-
 fn network() -> io::Result<Network> {
     let mut network = Network::new();
     for entry in getifaddrs()? {
-        let v4 = entry.address.and_then(|any| Some(IpAddr::from(any.as_sockaddr_in()?.ip())));
-        let v6 = entry.address.and_then(|any| Some(IpAddr::from(any.as_sockaddr_in6()?.ip())));
+        let [address, mask] = [entry.address, entry.netmask].map(|any| {
+            let v4 = any?.as_sockaddr_in().map(|it| IpAddr::from(it.ip()));
+            v4.or(any?.as_sockaddr_in6().map(|it| IpAddr::from(it.ip())))
+        });
         // An address with a label is listed as `LINK:LABEL`.
         let link = entry.interface_name.split(':').next().unwrap_or_default();
         let interface = network.entry(link.to_owned()).or_default();
-        interface.addresses.extend(v4.or(v6));
+        interface.addresses.extend(address.zip(mask));
         interface.is_running |= entry.flags.contains(InterfaceFlags::IFF_RUNNING);
     }
     Ok(network)
@@ -135,17 +131,16 @@ mod tests {
     fn an_address_may_be_deleted_or_lose_its_link_or_its_interface() {
         let address = IpAddr::from([10, 0, 0, 1]);
         let front = |is_running, addresses: &[IpAddr]| {
-            let addresses = addresses.iter().copied().collect();
+            let addresses = addresses.iter().map(|it| (*it, IpAddr::from([255; 4]))).collect();
             Network::from([("front".to_owned(), Interface { is_running, addresses })])
         };
         let removed = Symptom::LinkRemoved { link: "front".into(), addresses: vec![address] };
-        for (now, symptom, is_dead) in [
-            (front(true, &[]), Symptom::AddressGone(address), false),
-            (front(false, &[address]), Symptom::LinkDown("front".into()), true),
-            (Network::new(), removed, false),
+        for (now, symptom) in [
+            (front(true, &[]), Symptom::AddressGone(address)),
+            (front(false, &[address]), Symptom::LinkDown("front".into())),
+            (Network::new(), removed),
         ] {
             assert_eq!(losses(&front(true, &[address]), &now), [symptom]);
-            assert_eq!(dead_addresses(&now).contains_key(&address), is_dead);
         }
     }
 }

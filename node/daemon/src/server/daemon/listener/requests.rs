@@ -18,6 +18,7 @@ pub(super) async fn answer_executor(machine: &Machine, request: Decoded, about: 
         PeerRequest::WatchChecks(known) => about.checks.watch(node, known).await,
         PeerRequest::ListChecks => about.checks.list(core, node).await,
         PeerRequest::ReportChecks(report) => checks::record(core, node, &report).await,
+        PeerRequest::ReportConditions(all) => checks::record_conditions(core, node, &all).await,
         PeerRequest::Rollout { version, step } => {
             checks::step_rollout(core, node, version, step).await
         }
@@ -71,6 +72,7 @@ pub(super) async fn answer_controller(request: Decoded, about: &About) -> Answer
         | PeerRequest::ListWatching
         | PeerRequest::DeviceTurn(_)
         | PeerRequest::ReportChecks(_)
+        | PeerRequest::ReportConditions(_)
         | PeerRequest::Rotation { .. }
         | PeerRequest::Rollout { .. } => unknown(),
     }
