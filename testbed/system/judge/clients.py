@@ -8,13 +8,13 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import closing, suppress
 from functools import partial
-from itertools import pairwise
+from itertools import cycle, pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import psycopg2
 from psycopg2.extensions import POLL_OK, POLL_READ, connection
-from stories import SERVICES
+from stories import Story
 
 ADDRESSES = {"web": "10.77.0.100", "db": "10.77.0.50"}
 WRITERS = ("store", "app")
@@ -53,16 +53,16 @@ def wait_until_done(server: connection, seconds: float) -> None:
 
 
 class Database:
-    """A connection whose queries all end in time, also if the server hangs."""
+    """A connection whose queries all end in time, also if the server hangs. After a failure, it tries the next address."""
 
-    def __init__(self, address: str) -> None:
-        self.address = address
+    def __init__(self, *addresses: str) -> None:
+        self.addresses = cycle(addresses)
         self.server: connection | None = None
 
     def ask(self, query: str, seconds: float = 2) -> list[tuple[Any, ...]]:
         try:
             if not self.server:
-                login = f"host={self.address} user=clinic password=secret sslmode=disable gssencmode=disable"
+                login = f"host={next(self.addresses)} user=clinic password=secret sslmode=disable gssencmode=disable"
                 self.server = psycopg2.connect(login, async_=True)
                 wait_until_done(self.server, 1)
             cursor = self.server.cursor()
@@ -77,16 +77,18 @@ class Database:
 
 
 class Clients:
-    def __init__(self, shared: Path, machines: Iterable[str], ended: threading.Event) -> None:
-        self.shared, self.ended = shared, ended
+    def __init__(self, shared: Path, story: Story, database: list[str], ended: threading.Event) -> None:
+        self.shared, self.services, self.ended = shared, story.services, ended
+        self.database_addresses = database
         self.answers: dict[str, list[float]] = {service: [] for service in ADDRESSES}
         self.double_answers: dict[str, list[float]] = {service: [] for service in ADDRESSES}
         self.primaries: list[Sighting] = []
-        self.last_seen_as_replica = dict.fromkeys(machines, 0.0)
+        self.last_seen_as_replica = dict.fromkeys(story.machines, 0.0)
         self.acknowledged: set[int] = set()
-        self.repeat(self.fetch_page, 0.1)
+        if "web" in self.services:
+            self.repeat(self.fetch_page, 0.1)
         self.repeat(self.ask_for_addresses, 0.1)
-        self.repeat(partial(self.write_row, Database(ADDRESSES["db"])), 0.1)
+        self.repeat(partial(self.write_row, Database(*database)), 0.1)
         for machine in self.last_seen_as_replica:
             self.repeat(partial(self.ask_for_role, machine, Database(f"10.77.0.{machine[1:]}")), 0.2)
 
@@ -150,7 +152,7 @@ class Clients:
     def unserved(self, seconds: float) -> list[str]:
         """The services that had an outage in the last seconds."""
         now = time.monotonic()
-        return [service for service in SERVICES if self.outages(service, now - seconds, now)]
+        return [service for service in self.services if self.outages(service, now - seconds, now)]
 
     def replica_count(self) -> int:
         return sum(time.monotonic() - at < 2 for at in self.last_seen_as_replica.values())
@@ -165,7 +167,9 @@ class Clients:
     def lost_count(self) -> int | None:
         """The number of acknowledged writes that the database lacks, or None if it does not answer."""
         acknowledged = set(self.acknowledged)
-        with suppress(OSError):
-            rows = Database(ADDRESSES["db"]).ask("select id from writes", 10)
-            return len(acknowledged - {number for (number,) in rows})
+        for address in self.database_addresses:
+            with suppress(OSError):
+                # A replica refuses the first query.
+                rows = Database(address).ask("select txid_current(); select id from writes", 10)
+                return len(acknowledged - {number for (number,) in rows})
         return None

@@ -4,7 +4,7 @@
 . testbed/system/lib/corosync.sh
 
 units=(lockstep)
-[ "$manager" = lockstep ] || units=(corosync pacemaker)
+[ "$manager" != pacemaker ] || units=(corosync pacemaker)
 
 prepare() {
     furnish_site "$@"

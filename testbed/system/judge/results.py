@@ -11,9 +11,15 @@ class Verdict(StrEnum):
 
     TWICE = "TWICE"
     LOST = "LOST"
+    ONCE = "ONCE"
+    UNEQUAL = "UNEQUAL"
     NOT_BACK = "NOT-BACK"
     NEEDLESS_FENCING = "NEEDLESS-FENCING"
+    FENCED_AGAIN = "FENCED-AGAIN"
     UNTRUE = "UNTRUE"
+
+
+ONLY_FOR_DATABASE = (Verdict.ONCE, Verdict.UNEQUAL, Verdict.FENCED_AGAIN)
 
 
 @dataclass

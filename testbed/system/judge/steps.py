@@ -2,13 +2,13 @@
 
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 
 from clients import ADDRESSES, WRITERS
-from machines import Log, Machine, State
+from machines import Log, Machine, State, wait_for
 from managers import Lockstep, Manager
-from stories import BOARD_FAULTS, MACHINE_FAULTS, NETWORK_FAULTS, Step
+from stories import BOARD_FAULTS, DATABASE_FAULTS, MACHINE_FAULTS, NETWORK_FAULTS, Step
 
 # The packets between machines that each fault drops. Clients still reach all machines.
 DROPPED = {
@@ -17,6 +17,7 @@ DROPPED = {
     "mute": ("iifname vb-{0}",),
     "cut": ("iifname vb-{0} oifname vb-{1}", "iifname vb-{1} oifname vb-{0}"),
     "loss": ("iifname vb-{0} numgen random mod 100 < 25", "oifname vb-{0} numgen random mod 100 < 25"),
+    "lag": ("oifname vb-{0} tcp sport 5432",),
 }
 # The arguments of pcs that begin each action, and those that undo it.
 BEGIN = {
@@ -48,6 +49,11 @@ PARAMETERS = {
 }
 # The arguments with which pkill finds each service.
 PROGRAMS = {"web": "-x nginx", "db": "-x postgres"} | {name: f"-f '^[^ ]*python3 .*writer {name}'" for name in WRITERS}
+PSQL = "runuser -u postgres -- env -C / psql -XAtq"
+KILL_BACKEND = "pkill -KILL --oldest -f '^postgres: .*clinic clinic'"
+STARTUP = "-f '^postgres: .*startup'"
+# In seconds: how long a fault waits for its moment.
+MOMENT_TIME = 60
 
 
 class Player:
@@ -55,6 +61,8 @@ class Player:
         self.machines, self.manager, self.log = machines, manager, log
         # The machine that each fault of a service has hit.
         self.hosts: dict[Step, str] = {}
+        # When each fault that waits for its moment has begun.
+        self.late_starts: dict[Step, float] = {}
         # The steps that still have to be undone.
         self.pending: set[Step] = set()
 
@@ -63,7 +71,7 @@ class Player:
         self.log(f"STEP {step}")
         self.pending.add(step)
         self.begin(step)
-        time.sleep(max(0, zero + step.start + step.seconds - time.monotonic()))
+        time.sleep(max(0, self.late_starts.get(step, zero + step.start) + step.seconds - time.monotonic()))
         self.log(f"END of {step}")
         self.undo(step)
 
@@ -71,7 +79,7 @@ class Player:
         """The machines that a manager may fence because of this step. A pair cannot tell whose cable is broken."""
         if step.kind in NETWORK_FAULTS and len(self.machines) == 2:
             return self.machines
-        if step.kind in MACHINE_FAULTS:
+        if step.kind in MACHINE_FAULTS or DATABASE_FAULTS.get(step.kind):
             return step.arguments
         return [self.hosts[step]] if step in self.hosts else []
 
@@ -121,6 +129,44 @@ class Player:
                 self.type("systemctl reboot", name)
             case "by-hand", name, command:
                 self.type(command.replace(",", " "), name)
+            case _:
+                self.begin_database_fault(step)
+
+    def begin_database_fault(self, step: Step) -> None:
+        match step.kind, *step.arguments:
+            case "kill-backend", name:
+                self.type(KILL_BACKEND, name)
+            case "stall-recovery", name:
+                # The rows give the recovery something to replay.
+                self.type(
+                    f"{PSQL} -c 'set synchronous_commit = off; select generate_series(1, 200000) into bulk'", name
+                )
+                self.type(f"{KILL_BACKEND}; until pkill -STOP {STARTUP}; do :; done", name, seconds=5)
+            case "full-disk", name:
+                self.type("cat /dev/zero >/srv/db/ballast 2>&-; true", name)
+                # As under load, the log soon needs another file.
+                switch = "-c \"select pg_logical_emit_message(false, '', ''), pg_switch_wal()\" "
+                self.type(f"test ! -e /srv/db/standby.signal && {{ timeout 3 {PSQL} {switch * 3}; true; }}")
+            case ("power-off-successor",):
+                others = [machine for machine in self.machines.values() if machine.name != "n1"]
+                is_primary = "test ! -e /srv/db/standby.signal -a -e /srv/db/postmaster.pid"
+                self.cut_power_of(step, lambda: next((one for one in others if one.run(is_primary).code == 0), None))
+            case "power-off-at-return", name:
+                machine = self.machines[name]
+                if wait_for(lambda: machine.state is State.OFF, MOMENT_TIME):
+                    is_recovering = "pgrep -x 'postgres|pg_rewind'"
+                    self.cut_power_of(step, lambda: machine if machine.run(is_recovering).code == 0 else None)
+
+    def cut_power_of(self, step: Step, find: Callable[[], Machine | None]) -> None:
+        end = time.monotonic() + MOMENT_TIME
+        while not (machine := find()):
+            if time.monotonic() > end:
+                self.log(f"the moment for {step} has not come")
+                return
+            time.sleep(0.1)
+        self.log(f"{machine.name} loses its power")
+        machine.cut_power()
+        self.hosts[step], self.late_starts[step] = machine.name, time.monotonic()
 
     def undo(self, step: Step) -> None:
         """The step stays pending if this has to be tried again."""
@@ -135,6 +181,12 @@ class Player:
                     path.unlink(missing_ok=True)
             case "power-off", name:
                 self.machines[name].restore_power()
+            case "power-off-successor" | "power-off-at-return", *_ if step in self.hosts:
+                self.machines[self.hosts[step]].restore_power()
+            case "stall-recovery", name:
+                self.wake(STARTUP, name)
+            case "full-disk", name:
+                (self.machines[name].folder / "root/srv/db/ballast").unlink(missing_ok=True)
             case "freeze", name:
                 self.machines[name].resume()
             case "pause", name, process:

@@ -2,13 +2,13 @@
 """Stories: a few faults and actions of an operator that overlap. As a program, it prints the story of a seed.
 
 A story is written as words. A step is START+SECONDS:KIND:ARGUMENT…: `2+10:cut:n1:n3` begins after 2 s, and is undone 10 s
-later. Before the steps, `pair` asks for two machines, `leader:n2` names Lockstep's first leader, and `bound:90` gives the
-seconds in which the services have to be back.
+later. The first word may be `pair`, for two machines, or `database`, for PostgreSQL alone. `leader:n2` names Lockstep's
+first leader, and `bound:90` gives the seconds in which the services have to be back.
 """
 
 import random
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 TRIO = ("n1", "n2", "n3")
 SERVICES = ("web", "db", "store", "app")
@@ -21,6 +21,15 @@ MACHINE_FAULTS = {"power-off": "m", "freeze": "m", "kill": "mp", "pause": "mp"} 
 SERVICE_FAULTS = {"kill-service": "s", "hang-service": "s", "delete-address": "s"}
 BOARD_FAULTS = {"unreachable-board": "m", "slow-board": "m"}
 FAULTS = MACHINE_FAULTS | SERVICE_FAULTS | BOARD_FAULTS
+# Only for stories of the database. The last two wait for their moment, which is a promotion or the machine's next boot.
+DATABASE_FAULTS = {
+    "lag": "m",
+    "kill-backend": "m",
+    "stall-recovery": "m",
+    "full-disk": "m",
+    "power-off-successor": "",
+    "power-off-at-return": "m",
+}
 ACTIONS = {
     "standby": "mt",
     "maintenance": "mt",
@@ -53,7 +62,7 @@ class Step:
     @staticmethod
     def parse(text: str) -> "Step":
         times, kind, *arguments = text.split(":")
-        letters = (FAULTS | ACTIONS | BY_HAND).get(kind)
+        letters = (FAULTS | DATABASE_FAULTS | ACTIONS | BY_HAND).get(kind)
         if letters is None or len(letters) != len(arguments):
             raise ValueError(f"{text} is not a step: {__file__} lists the kinds and their arguments")
         start, seconds = times.split("+")
@@ -69,21 +78,24 @@ class Story:
     leader: str
     steps: tuple[Step, ...]
     bound: float = DEFAULT_BOUND
+    services: tuple[str, ...] = SERVICES
 
     @staticmethod
     def parse(text: str) -> "Story":
-        words = text.removeprefix("pair ").split()
+        words = text.removeprefix("pair ").removeprefix("database ").split()
         settings = dict(word.split(":") for word in words if word.startswith(("leader:", "bound:")))
         return Story(
             machines=TRIO[:2] if text.startswith("pair ") else TRIO,
             leader=settings.get("leader", "n1"),
             steps=tuple(Step.parse(word) for word in words if word.split(":")[0] not in settings),
             bound=float(settings.get("bound", DEFAULT_BOUND)),
+            services=("db",) if text.startswith("database ") else SERVICES,
         )
 
     def __str__(self) -> str:
         pair = ["pair"] if self.machines != TRIO else []
-        return " ".join([*pair, f"leader:{self.leader}", *map(str, self.steps)])
+        database = ["database"] if self.services != SERVICES else []
+        return " ".join([*pair, *database, f"leader:{self.leader}", *map(str, self.steps)])
 
 
 def story_of(seed: int) -> Story:
@@ -114,5 +126,30 @@ def story_of(seed: int) -> Story:
     return Story(machines, dice.choice(machines), tuple(steps))
 
 
+def database_story_of(seed: int) -> Story:
+    """Two faults that overlap. At least one of them hits n1, which begins as the primary."""
+    dice = random.Random(seed)
+    anywhere = ["partition", "cut", "power-off", "kill-backend", "full-disk"]
+
+    def fault(kind: str, machine: str, start: float) -> Step:
+        choices = {"m": (machine,), "o": tuple(other for other in TRIO if other != machine)}
+        arguments = tuple(dice.choice(choices[letter]) for letter in (FAULTS | DATABASE_FAULTS)[kind])
+        # A recovery has to outlast the monitor's timeout.
+        return Step(start, 45 if kind == "stall-recovery" else dice.choice((10, 15, 20, 30)), kind, arguments)
+
+    delay = round(dice.uniform(0, 8), 1)
+    main = fault(dice.choice([*anywhere, "partition", "power-off", "stall-recovery"]), "n1", 0)
+    ends_the_primary = main.kind not in ("cut", "kill-backend")
+    in_recovery = ["slow-board", "power-off-successor", "power-off-at-return"] if ends_the_primary else []
+    kind = dice.choice([*anywhere, "lag", "lag", *in_recovery])
+    if kind in in_recovery:
+        steps = (main, fault(kind, "n1", 0))
+    elif dice.random() < 0.5:
+        steps = (main, fault(kind, dice.choice(TRIO[1:]), delay))
+    else:
+        steps = (fault(kind, dice.choice(TRIO[1:]), 0), replace(main, start=delay))
+    return Story(TRIO, dice.choice(TRIO), steps, services=("db",))
+
+
 if __name__ == "__main__":
-    print(story_of(int(sys.argv[1])))
+    print((database_story_of if sys.argv[2:] == ["database"] else story_of)(int(sys.argv[1])))

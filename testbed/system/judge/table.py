@@ -2,6 +2,7 @@
 """Reports on the stories that were played, and fails unless they meet the bar.
 
 table.py RESULTS compare NAME...         Lockstep beside Pacemaker
+table.py RESULTS database NAME...        Lockstep beside Patroni; it fails for any verdict on Lockstep
 table.py RESULTS list MANAGER NAME...    one manager; it only fails for a story without a result
 table.py RESULTS self-check NAME...      the stories in the file `self-check`
 """
@@ -10,7 +11,7 @@ import statistics
 import sys
 from pathlib import Path
 
-from results import Result, Verdict
+from results import ONLY_FOR_DATABASE, Result, Verdict
 
 Results = dict[str, Result]
 
@@ -23,6 +24,9 @@ PLANTED = [
     (Verdict.NOT_BACK, "app"),
     (Verdict.NEEDLESS_FENCING, "n3"),
     (Verdict.UNTRUE, "store"),
+    (Verdict.ONCE, "db"),
+    (Verdict.UNEQUAL, "n3"),
+    (Verdict.FENCED_AGAIN, "n2"),
 ]
 
 
@@ -42,9 +46,11 @@ def outage(results: Results) -> float:
 
 def column(results: Results) -> dict[str, str]:
     played = results.values()
+    is_database = any(result.story.startswith("database ") for result in played)
+    verdicts = [verdict for verdict in Verdict if is_database or verdict not in ONLY_FOR_DATABASE]
     return {
         "stories": f"{len(played)}",
-        **{f"`{verdict}`": f"{sum(verdict in result.verdicts for result in played)}" for verdict in Verdict},
+        **{f"`{verdict}`": f"{sum(verdict in result.verdicts for result in played)}" for verdict in verdicts},
         "fencings": f"{fencings(results)}",
         "stories that end without a machine or a replica": f"{sum(not result.is_whole for result in played)}",
         "outage of a story, median": f"{statistics.median(result.outage() for result in played):.0f} s",
@@ -87,6 +93,12 @@ def main() -> None:
             pacemaker = {name: pacemaker[name] for name in lockstep}
             print_table({"Lockstep": lockstep, "Pacemaker": pacemaker})
             failures += compare(lockstep, pacemaker)
+        case ["database", *names]:
+            lockstep, patroni = (read(folder / manager, names, failures) for manager in ("lockstep", "patroni"))
+            print_table({"Lockstep": lockstep, "Patroni": patroni})
+            failures += [
+                f"{name}: Lockstep gets {result.verdicts}" for name, result in lockstep.items() if result.verdicts
+            ]
         case ["list", manager, *names]:
             print_table({manager: read(folder / manager, names, failures)})
         case ["self-check", *names]:

@@ -7,17 +7,19 @@ import sys
 import threading
 import time
 import traceback
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import groupby
 from pathlib import Path
 
 from clients import Clients, Span
+from copies import Copies
 from machines import Machine, wait_for
-from managers import MANAGERS, Manager, crm_mon, online_count
+from managers import MANAGERS, Manager, crm_mon
 from results import Result, Verdict
 from steps import UNDO, Player
-from stories import SERVICES, Story
+from stories import SERVICES, Step, Story
 
 # In seconds: for the services to start; for which they have to be served before a story ends; for the machines to be back;
 # for a remedy to help; for which a status may say that all is well during an outage.
@@ -30,6 +32,10 @@ MODES = re.compile(
 )
 
 
+def is_hang(step: Step, service: str) -> bool:
+    return (step.kind, *step.arguments) == ("hang-service", service) or step.kind == "stall-recovery"
+
+
 class Trial:
     def __init__(self, manager: Manager, work: Path, story: Story) -> None:
         self.manager, self.story = manager, story
@@ -38,7 +44,7 @@ class Trial:
         # For each machine, whether it said during an outage that all is well.
         self.denials: dict[str, list[tuple[float, bool]]] = {name: [] for name in story.machines}
         self.ended = threading.Event()
-        self.clients = Clients(work / "vm", story.machines, self.ended)
+        self.clients = Clients(work / "vm", story, list(manager.database_addresses), self.ended)
         self.player = Player(self.machines, manager, self.log)
         self.zero = time.monotonic()
         for machine in self.machines.values():
@@ -49,14 +55,13 @@ class Trial:
 
     def is_whole(self) -> bool:
         count = len(self.machines)
-        return self.clients.replica_count() == count - 1 and online_count(crm_mon(self.machines["n1"])) == count
+        return self.clients.replica_count() == count - 1 and self.manager.member_count(self.machines["n1"]) == count
 
     def is_ready(self) -> bool:
         first = self.machines["n1"]
         if self.clients.unserved(1.5) or not self.is_whole() or not self.manager.says_all_is_well(first):
             return False
-        scores = re.findall(r'"master-db" value="[1-9]', first.run("cibadmin --query").output)
-        return len(scores) == len(self.machines)
+        return self.manager.can_promote_all(first, len(self.machines))
 
     def log_places(self) -> None:
         status = crm_mon(self.machines["n1"])
@@ -106,7 +111,7 @@ class Trial:
 
     def denied(self, service: str, outage: Span) -> Span | None:
         """A long time in this outage for which a machine said that all is well. No monitor sees a hang at once."""
-        steps = [step for step in self.story.steps if (step.kind, *step.arguments) == ("hang-service", service)]
+        steps = [step for step in self.story.steps if is_hang(step, service)]
         hangs = [Span(self.zero + step.start, self.zero + step.start + step.seconds) for step in steps]
         for denials in self.denials.values():
             heard = [
@@ -136,7 +141,7 @@ class Trial:
 
     def judge(self) -> Result:
         down, end = self.clients.unserved(3), time.monotonic()
-        outages = {service: self.clients.outages(service, self.zero, end) for service in SERVICES}
+        outages = {service: self.clients.outages(service, self.zero, end) for service in self.story.services}
         untrue: dict[str, str] = {}
         for service, spans in outages.items():
             for span in spans:
@@ -177,6 +182,48 @@ class Trial:
         return "".join(f"{at - self.zero:6.1f} {text}\n" for at, text in sorted(self.events))
 
 
+class DatabaseTrial(Trial):
+    """Also judges the replicas, and each single fencing."""
+
+    def __init__(self, manager: Manager, work: Path, story: Story) -> None:
+        super().__init__(manager, work, story)
+        self.copies = Copies(self.clients, story.machines)
+
+    def is_in_a_mode(self) -> bool:
+        return False
+
+    def is_whole(self) -> bool:
+        return super().is_whole() and not self.copies.differences()
+
+    def repair_copies(self) -> None:
+        """Gives an operator two attempts, because a cleanup may only show that a new copy is needed."""
+        for _ in range(2):
+            for name in self.copies.differences():
+                machine = self.machines[name]
+                for remedy in (*self.manager.remedies(machine), self.manager.repair_copy(machine)):
+                    self.player.type(remedy, name, seconds=90)
+            if wait_for(lambda: not self.copies.differences(), REMEDY_TIME):
+                return
+
+    def judge(self) -> Result:
+        result = super().judge()
+        if Verdict.NOT_BACK not in result.verdicts:
+            self.repair_copies()
+        faults = Counter(name for step in self.story.steps for name in self.player.touched_by(step))
+        once = self.copies.held_once()
+        verdicts = {
+            Verdict.ONCE: {"db": f"{len(once)} of {len(self.clients.acknowledged)} writes"} if once else {},
+            Verdict.UNEQUAL: self.copies.differences(),
+            Verdict.FENCED_AGAIN: {
+                name: f"{machine.fencings} times"
+                for name, machine in self.machines.items()
+                if machine.fencings > faults[name] > 0
+            },
+        }
+        result.verdicts |= {verdict: subjects for verdict, subjects in verdicts.items() if subjects}
+        return result
+
+
 def end_without_result(failure: threading.ExceptHookArgs) -> None:
     """A story whose board or client has crashed proves nothing."""
     traceback.print_exception(failure.exc_value)
@@ -186,7 +233,8 @@ def end_without_result(failure: threading.ExceptHookArgs) -> None:
 def main() -> None:
     manager, work, folder = sys.argv[1], Path(sys.argv[2]), Path(sys.argv[3])
     threading.excepthook = end_without_result
-    trial = Trial(MANAGERS[manager], work, Story.parse((folder / "story").read_text()))
+    story = Story.parse((folder / "story").read_text())
+    trial = (Trial if story.services == SERVICES else DatabaseTrial)(MANAGERS[manager], work, story)
     trial.play()
     result = trial.judge()
     trial.ended.set()

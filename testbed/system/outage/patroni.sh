@@ -4,7 +4,7 @@ units=(etcd patroni)
 pgdata=/var/lib/postgresql/db
 database_hosts=(10.77.0.{1,2,3})
 
-set_up() {
+configure_patroni() {
     local root address
     for machine in "${machines[@]}"; do
         root=$work/$machine/root address=10.77.0.${machine#n}
@@ -29,15 +29,23 @@ bootstrap:
 postgresql:
   listen: 0.0.0.0:5432
   connect_address: $address:5432
-  data_dir: /var/lib/postgresql/db
+  data_dir: $pgdata
   bin_dir: /usr/lib/postgresql/15/bin
   authentication:
     superuser: {username: postgres, password: secret}
     replication: {username: replicator, password: secret}
 END
-        on "$machine" systemctl start --no-block "${units[@]}"
     done
+}
+
+set_up() {
+    configure_patroni
+    for machine in "${machines[@]}"; do on "$machine" systemctl start --no-block "${units[@]}"; done
     await is_ready
+    add_clinic
+}
+
+add_clinic() {
     sql "$(primary)" "create user clinic password 'secret'"
     sql "$(primary)" "create database clinic owner clinic"
 }
