@@ -56,7 +56,7 @@ begin "the primary is emptied while no replica hears it, and returns without a r
 filter "$old" 'tcp sport 5432 oif != lo'
 quietly on "$other" lockstep node standby "$old" --wait
 unfilter "$old"
-await primary
+await primary >/dev/null
 quietly on "$other" lockstep node online "$old"
 expect_return ''
 
@@ -117,12 +117,12 @@ begin "the only replica with the last commit is restarted, and the other one has
 quietly on "$old" lockstep resource update db --op monitor:Promoted.interval=1h --wait
 quietly on "$old" lockstep node attribute set "$other" master-db 990
 quietly on "$old" lockstep node attribute set "$third" master-db 1000
-filter "$third" 'tcp dport 5432'
+filter "$old" "ip daddr 10.77.0.${third#n} tcp sport 5432"
 commit 42
 filter "$other" 'tcp dport 5432'
 as_postgres "$other" 'pg_ctl --silent --log /dev/null restart'
 cut_power "$old"
 await is_fenced "$old"
-await primary
+await primary >/dev/null
 expect primary "$(primary)" "$other"
 [[ " $(rows "$other") " = *' 42 '* ]] || fail "a confirmed commit is lost"

@@ -49,6 +49,8 @@ say "a major version"
 [ -z "${LOCKSTEP_NEXT_POSTGRESQL:-}" ] || add_version "$LOCKSTEP_NEXT_POSTGRESQL"
 next=${LOCKSTEP_NEXT_POSTGRESQL:-${programs%/bin}}/bin
 sed -i "s|/usr/lib/postgresql/18/bin|$next|" "$guide"
+# Only Debian has built this folder into its programs.
+on n1 sh -c "echo \"unix_socket_directories = '/var/run/postgresql, /tmp'\" >>/srv/db/postgresql.conf"
 before=$(rows n1)
 type_section "$guide" "Back up and upgrade"
 for machine in n2 n3; do on "$machine" lockstep-postgresql copy 10.77.0.1; done
@@ -78,4 +80,4 @@ await on n3 lockstep cluster take-over --force
 await says n3 ' db .*started on n3' lockstep resource list
 ! primary || fail "a stale replica was promoted"
 type_section "$guide" "Promote a stale replica"
-await primary
+await primary >/dev/null
