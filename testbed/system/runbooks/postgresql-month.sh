@@ -77,7 +77,8 @@ cut_power n2
 has_stopped() { ! on n3 pgrep -x postgres >/dev/null; }
 await has_stopped
 await on n3 lockstep cluster take-over --force
-await says n3 ' db .*started on n3' lockstep resource list
+await sql n3 'select 1' >/dev/null
+await on n3 lockstep resource wait --quiet
 ! primary || fail "a stale replica was promoted"
 type_section "$guide" "Promote a stale replica"
 await primary >/dev/null
