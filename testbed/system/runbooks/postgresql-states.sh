@@ -99,10 +99,12 @@ say "without rewind-at-start, nothing is discarded until the operator says so"
 on n3 mv /etc/systemd/system/lockstep.service.d/db.conf /root/
 replace_folder "$diverge; $stop"
 readmit
-await says n1 'To discard them: lockstep-postgresql rewind' lockstep resource log db
+await says n1 'To discard them: .*lockstep-postgresql rewind' lockstep resource log db
 on n3 test ! -e /srv/db/backup_label
+quietly on n1 lockstep resource ban db n3 --wait
 quietly on n3 lockstep-postgresql rewind 10.77.0.50
 quietly on n1 lockstep resource cleanup db
+readmit
 await_replica 0
 on n3 mv /root/db.conf /etc/systemd/system/lockstep.service.d/
 
