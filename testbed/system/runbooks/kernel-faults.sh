@@ -72,6 +72,7 @@ add_disk() {
     "mkfs.$1" -q "$work/$1.img"
     device=$(losetup --find --show "$work/$1.img") folder=/srv/$1
     # The device is released when this script ends.
+    # shellcheck disable=SC2034
     exec {holder}<"$device"
     losetup --detach "$device"
     for machine in "${machines[@]}"; do on "$machine" mknod "$device" b "$(stat -c %Hr "$device")" "$(stat -c %Lr "$device")"; done

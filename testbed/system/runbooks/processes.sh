@@ -23,6 +23,7 @@ tells() { { on n1 "${@:2}" 2>&1 || true; } | tr -s ' \n' ' ' | grep -E "$1" >/de
 say "nginx is renamed, and its crash is still noticed at once"
 create server n3 ocf:heartbeat:nginx status10url=http://localhost/ --option lockstep-kill=true --op monitor.interval=1h
 cluster resource rename server www --wait
+# shellcheck disable=SC2016
 await says n3 resource-www- sh -c 'cat /proc/$(pgrep --oldest nginx)/cgroup'
 ! says n3 resource-server- systemctl list-units --state running 'resource-*' || fail "processes have stayed in the old scope"
 on n3 test ! -e /var/lib/lockstep/executor/logs/server || fail "the old log file has stayed"
@@ -64,6 +65,7 @@ create db n2 ocf:heartbeat:mysql
 create app n2 ocf:shop:Needy
 cluster constraint order db app
 cluster resource wait
+# shellcheck disable=SC2016
 says n2 /session- sh -c 'cat /proc/$(pgrep -x mariadbd)/cgroup' || fail "this agent opens no login session"
 on n2 systemctl reboot || true
 await test ! -e "/proc/${first[n2]}"

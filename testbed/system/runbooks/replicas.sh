@@ -5,6 +5,7 @@ serve_power &
 found_shop --platform hypervisor
 cluster() { quietly on n1 lockstep "$@"; }
 for machine in "${machines[@]}"; do
+    # shellcheck disable=SC2016
     quietly on "$machine" sh -ec 'pg_lsclusters -h | while read -r version name _; do pg_dropcluster "$version" "$name"; done'
 done
 type_section docs/operate/databases.md "Set up replication"
