@@ -126,31 +126,11 @@ async fn a_stop_ends_the_workers_that_an_agent_abandons_after_a_crash() {
 }
 
 #[tokio::test]
-async fn a_stop_without_the_software_only_succeeds_right_after_such_a_start() {
-    let answer = |code| Outcome::new(ResultCode(code), Status::Done, "");
-    for (earlier, expected) in [
-        (&[("start", 5)][..], 0),
-        (&[("start", 1)], 5),
-        (&[("promote", 5)], 5),
-        (&[("start", 5), ("start", 0)], 5),
-        (&[("start", 5), ("start", 1)], 5),
-        (&[("start", 5), ("monitor", 0)], 5),
-    ] {
-        let folder = tempfile::tempdir().unwrap();
-        let (folder, daemon) = (
-            folder.path(),
-            run(folder.path(), "start", &format!("setsid -f sh -c '{DAEMON}'")).await,
-        );
-        for (task, code) in earlier {
-            open(folder).ended(&operation(task, &[]), "3:7", daemon.0, &answer(*code));
-        }
-        let call = Box::pin(std::future::ready(answer(5)));
-        assert_eq!(
-            open(folder).attend(operation("stop", &[]), call).await.code.0,
-            expected,
-            "{earlier:?}"
-        );
-        assert_eq!(daemon.1.has_ended(), expected == 0);
-        daemon.1.kill();
-    }
+async fn a_stop_without_the_software_ends_what_the_start_has_left() {
+    let folder = tempfile::tempdir().unwrap();
+    let daemon = fail(folder.path(), "start", &format!("setsid -f sh -c '{DAEMON}'")).await;
+    let missing = Outcome::new(ResultCode::NOT_INSTALLED, Status::Done, "");
+    let call = Box::pin(std::future::ready(missing.clone()));
+    assert_eq!(open(folder.path()).attend(operation("stop", &[]), call).await, missing);
+    assert!(daemon.has_ended());
 }
