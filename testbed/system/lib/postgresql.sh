@@ -61,6 +61,6 @@ await_whole() {
 # copy_again MACHINE: the guide's cure, which it shows for n3.
 copy_again() {
     on "$1" rm -rf /srv/db.old
-    sed "s/^# on that machine/# on n3/; s/n3/$1/g" $guide >"$work/guide.md"
+    sed "s/^# only on that machine/# on n3/; s/n3/$1/g" $guide >"$work/guide.md"
     type_section "$work/guide.md" "Copy a replica again"
 }

@@ -4,7 +4,7 @@
 . testbed/system/lib/postgresql.sh
 
 sed -E '/^# on /!s/\<n[123]\>/&.example.org/g
-    s/^# on the primary/# on n1/; s/^# on all machines/# on n1 n2 n3/; s/^# on (each remaining|one|that) machine/# on n3/' \
+    s/^# only on the primary/# on n1/; s/^# everywhere/# on n1 n2 n3/; s/^# (wherever|only on).*/# on n3/' \
     $guide >"$work/full-names.md"
 guide=$work/full-names.md
 for machine in "${machines[@]}"; do
