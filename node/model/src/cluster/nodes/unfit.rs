@@ -1,4 +1,4 @@
-//! Keeps a service off the nodes on which one of its [prerequisites](super::prerequisites) has a fault.
+//! Keeps a service off the nodes on which one of its [prerequisites] has a fault.
 //!
 //! A service only leaves its node for one that has answered that it is well, and only if no service is lost by that. So a
 //! fault on all nodes moves nothing. Each plan decides this again. A ban is a fail count without a failed operation:
