@@ -206,6 +206,7 @@ impl Holdings {
             new.clone_into(&mut operation.resource);
         }
         self.absent.remove(new);
+        self.missing.forget(new);
         self.held.insert(new.to_owned(), holding);
         for names in [&mut self.unseen, &mut self.before_boot] {
             names.remove(new);

@@ -47,7 +47,7 @@ impl MissingSoftware {
         }
     }
 
-    /// A migration brings a service without the help of its agent here.
+    /// A migration or a rename brings a service without a start.
     pub(super) fn forget(&mut self, resource: &str) {
         self.0.remove(resource);
     }

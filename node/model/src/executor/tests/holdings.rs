@@ -419,3 +419,18 @@ fn missing_software_fails_no_stop_until_the_service_may_have_come() {
         assert_ne!(stopped(&mut begun(), 4, arrived, &lack), ResultCode::OK, "after a migration");
     }
 }
+
+#[test]
+fn a_service_that_gets_the_name_of_one_without_an_agent_is_still_stopped() {
+    let mut rig = Rig::led_by(LEADER, 1);
+    let start = rig.order(1, order(1, 1, Work::Operate(by("a", "start", 0))));
+    rig.end(start.runs[0].run, Outcome::not_installed("no such agent"));
+    ordered(
+        &mut rig,
+        2,
+        Operation { resource: "old".into(), ..by("b", "start", 0) },
+        ResultCode::OK,
+    );
+    rig.order(1, Order::rename(OrderKey::unplanned(1, [0; 4]), "old", "web"));
+    assert_eq!(ordered(&mut rig, 3, by("b", "stop", 0), ResultCode::OK).0, "b");
+}
