@@ -130,6 +130,8 @@ pub(super) struct Leading {
     origins: Option<(u64, Origins)>,
     /// When the last plan was made, or this leadership began.
     pub(super) planned_at_ms: u64,
+    /// Whether this leader has made a plan.
+    has_planned: bool,
     /// When something last happened that may affect the plan.
     pub(super) changed_at_ms: u64,
     /// When a failure expires after the plan with this number.
@@ -208,6 +210,7 @@ impl Leading {
             resets: BTreeMap::new(),
             origins: None,
             planned_at_ms: now_ms,
+            has_planned: false,
             changed_at_ms: now_ms,
             expiry: (0, None),
             repeats: Repeats::default(),
@@ -317,6 +320,7 @@ impl Leading {
             Command::Plan { .. } | Command::Overtake { .. } => {
                 self.proposed_plan = None;
                 self.planned_at_ms = now_ms;
+                self.has_planned = self.has_read_log;
             }
             Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
                 self.open_orders.remove(&report.key);

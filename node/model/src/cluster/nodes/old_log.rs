@@ -1,8 +1,8 @@
 //! Keeps a log that may be old from trusting an absence.
 //!
 //! A node that has left, or was fenced, may have returned in entries that this log lacks. That is possible after a
-//! take-over by force, and after all voters have booted: their disks may be from a snapshot. Each such node then has to
-//! join, be fenced, or be confirmed to be down, before the next plan starts anything. That is `startup-fencing`.
+//! take-over by force, and after all voters have restarted: their data may be from a snapshot. Each such node then has
+//! to join, be fenced, or be confirmed to be down, before the next plan starts anything. That is `startup-fencing`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,9 +26,9 @@ pub(in crate::cluster) struct LogAge {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::cluster) enum Sighting {
-    /// The node has joined in a boot that the log did not know.
-    Booted,
-    /// It has joined in the boot that the log knew, or is known to be off.
+    /// The node has joined with a process that the log did not know.
+    Restarted,
+    /// It has joined with the process that the log knew, or is known to be off.
     Other,
 }
 
@@ -46,7 +46,7 @@ impl LogAge {
 
     /// Whether the next plan may have to wait for a node. Only the leader knows which nodes vote.
     pub(in crate::cluster) fn may_await(&self, node: &str) -> bool {
-        (self.is_forced || self.sightings.values().any(|it| *it == Sighting::Booted))
+        (self.is_forced || self.sightings.values().any(|it| *it == Sighting::Restarted))
             && !self.sightings.contains_key(node)
     }
 
@@ -69,8 +69,8 @@ impl LogAge {
         self.sightings.contains_key(node)
     }
 
-    fn has_booted(&self, node: &str) -> bool {
-        self.sightings.get(node) == Some(&Sighting::Booted)
+    fn has_restarted(&self, node: &str) -> bool {
+        self.sightings.get(node) == Some(&Sighting::Restarted)
     }
 }
 
@@ -80,7 +80,7 @@ impl Nodes {
         self.log_age.unseen.contains(node)
     }
 
-    /// One voter that has not booted vouches for the log, because its disk was not put back.
+    /// One voter that has run all along vouches for the log, because its data was not put back.
     pub(in crate::cluster) fn may_be_old<'a>(
         &self,
         voters: impl Iterator<Item = &'a String>,
@@ -88,14 +88,14 @@ impl Nodes {
         let is_online = |node: &&String| self.is_online(node);
         let mut online = voters.filter(is_online).peekable();
         self.log_age.is_forced
-            || online.peek().is_some() && online.all(|node| self.log_age.has_booted(node))
+            || online.peek().is_some() && online.all(|node| self.log_age.has_restarted(node))
     }
 
     /// Records that a node has joined, or is known to be off.
     pub(in crate::cluster) fn sight(&mut self, node: &str, sighting: Sighting) {
         self.log_age.trust(node);
-        // A restart of its executor does not undo the boot.
-        if !self.log_age.has_booted(node) {
+        // Another join of the new process does not undo the restart.
+        if !self.log_age.has_restarted(node) {
             self.log_age.sightings.insert(node.to_owned(), sighting);
         }
     }

@@ -46,7 +46,8 @@ impl Cluster {
             return Ok(());
         }
         if !self.nodes.is_remote(&node) {
-            self.nodes.sight(&node, if is_same_boot { Sighting::Other } else { Sighting::Booted });
+            let sighting = if is_new_process { Sighting::Restarted } else { Sighting::Other };
+            self.nodes.sight(&node, sighting);
         }
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
         self.nodes.list_node(&mut self.cib, &node, tenant, acknowledged, news);

@@ -49,7 +49,11 @@ impl Leading {
 impl Controller {
     /// The nodes that have left according to a log that may be old. A leader votes, even before its shell says so.
     pub(super) fn doubtful_absences(&self) -> Vec<&str> {
-        self.cluster.occupancy().doubtful_absences(self.voting_nodes.iter().chain(&self.own.node))
+        // A leader that was running at the last plan vouches for the log, even if its own executor has restarted since.
+        let vouches = self.followed.saw_cluster_at_work()
+            || self.leading.as_ref().is_some_and(|leading| leading.has_planned);
+        let voters = self.voting_nodes.iter().chain(&self.own.node).filter(|_| !vouches);
+        self.cluster.occupancy().doubtful_absences(voters)
     }
 
     /// A node on which lost plans may have started services.

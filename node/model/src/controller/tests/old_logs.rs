@@ -65,6 +65,24 @@ fn nothing_starts_after_a_boot_of_all_voters_until_each_absent_node_is_fenced() 
 }
 
 #[test]
+fn a_restart_of_all_voters_ends_the_trust_without_a_boot() {
+    let mut sim = without_n3("");
+    [0, 1].into_iter().for_each(|at| sim.crash(at));
+    [0, 1].into_iter().for_each(|at| sim.boot_machine(at));
+    sim.run(JOIN_WAIT_MS);
+    assert!(has_tried_fencing(&sim));
+}
+
+#[test]
+fn a_leader_that_has_run_on_vouches_for_the_log_when_all_executors_restart() {
+    let mut sim = without_n3("");
+    [0, 1].into_iter().for_each(|at| sim.kill_executor(at));
+    [0, 1].into_iter().for_each(|at| sim.run_executor(at));
+    sim.run(JOIN_WAIT_MS);
+    assert!(runs_db(&sim) && !has_tried_fencing(&sim));
+}
+
+#[test]
 fn a_node_that_joins_or_is_confirmed_ends_the_wait_at_any_time() {
     for (after_ms, joins) in [(0, true), (0, false), (JOIN_WAIT_MS, true), (JOIN_WAIT_MS, false)] {
         let mut sim = without_n3("");
@@ -83,7 +101,7 @@ fn a_node_that_joins_or_is_confirmed_ends_the_wait_at_any_time() {
 }
 
 #[test]
-fn an_absence_is_trusted_beside_a_voter_that_has_not_booted_and_without_startup_fencing() {
+fn an_absence_is_trusted_beside_a_voter_that_has_run_on_and_without_startup_fencing() {
     let off = r#"<nvpair id="s" name="startup-fencing" value="false"/>"#;
     for (option, machines) in [("", &[0][..]), ("", &[1]), (off, &[0, 1])] {
         let mut sim = without_n3(option);
