@@ -78,7 +78,7 @@ has_stopped() { ! on n3 pgrep -x postgres >/dev/null; }
 await has_stopped
 await on n3 lockstep cluster take-over --force
 await sql n3 'select 1' >/dev/null
-await on n3 lockstep resource wait --quiet
+await says n3 'its agent forbids the promotion' lockstep resource wait
 ! primary || fail "a stale replica was promoted"
 type_section "$guide" "Promote a stale replica"
 await primary >/dev/null
