@@ -53,6 +53,7 @@ pub mod host {
     pub mod executor;
     pub mod fabric;
     pub mod founding;
+    pub(crate) mod interfaces;
     pub mod priority;
     pub mod schemas;
     pub mod security;

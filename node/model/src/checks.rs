@@ -197,6 +197,10 @@ pub enum Verdict {
     WarmsUp {
         why: String,
     },
+    /// The service's monitor takes much longer than before. It fails at this timeout.
+    Overdue {
+        timeout_s: u64,
+    },
     /// The worker could not start again without this file.
     LostKeys {
         missing: PathBuf,

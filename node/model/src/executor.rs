@@ -190,6 +190,8 @@ struct Repeat {
     operation: Operation,
     /// The result that was last reported.
     last: Outcome,
+    /// The duration of its latest run.
+    took_ms: u64,
     /// Whether it still waits for its first run. Until then, `last` is only assumed.
     is_delayed: bool,
     /// While it is busy, only a symptom sets this.

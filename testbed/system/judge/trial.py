@@ -33,7 +33,7 @@ MODES = re.compile(
 
 
 def is_hang(step: Step, service: str) -> bool:
-    return (step.kind, *step.arguments) == ("hang-service", service) or step.kind == "stall-recovery"
+    return (step.kind, *step.arguments) == ("hang-service", service)
 
 
 class Trial:

@@ -64,6 +64,7 @@ begin "the primary's crash recovery outlasts the monitor"
 sql "$old" 'set synchronous_commit = local; select generate_series(1, 500000) into bulk'
 on "$old" sh -c "pkill -KILL -f '^postgres: walwriter'
     until $programs/pg_controldata /srv/db | grep -q 'in crash recovery'; do :; done; pkill -STOP -f '^postgres: startup'"
+await says "$other" "db may hang on $old" lockstep status
 await_successor
 restore_power "$old"
 expect_return "$old"
@@ -112,6 +113,22 @@ restore_power "$old"
 restore_power "$other"
 await_whole
 [ ! -s "$work/fenced" ] || fail "$(<"$work/fenced") was fenced"
+
+begin "the only replica with the last commit is down, and the other one lags"
+quietly on "$old" lockstep resource update db --op monitor:Promoted.interval=1h --wait
+filter "$old" "ip daddr 10.77.0.${third#n} tcp sport 5432"
+commit 41
+quietly on "$old" lockstep resource ban db "$other" --wait
+cut_power "$old"
+await says "$third" '"master-db" value="-2"' lockstep config show
+on "$third" lockstep status || true
+! primary || fail "a lagging replica was promoted"
+quietly on "$third" lockstep resource clear db
+await commit 0
+[[ " $(rows "$(primary)") " = *' 41 '* ]] || fail "a confirmed commit is lost"
+restore_power "$old"
+quietly on "$third" lockstep resource update db --op monitor:Promoted.interval=5s --wait
+expect_return "$old"
 
 begin "the only replica with the last commit is restarted, and the other one has the better score"
 quietly on "$old" lockstep resource update db --op monitor:Promoted.interval=1h --wait

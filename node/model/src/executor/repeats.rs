@@ -19,6 +19,7 @@ impl Repeat {
         Self {
             key,
             operation: operation.clone(),
+            took_ms: last.exec_ms,
             last,
             is_delayed: false,
             next_at_ms: now_ms.saturating_add(operation.interval_ms),
@@ -67,6 +68,13 @@ impl Executor {
     /// The most frequent monitor of each of these resources.
     pub fn monitors_of_running(&self) -> impl Iterator<Item = &Operation> {
         self.watching_running().map(|repeat| &repeat.operation)
+    }
+
+    /// The duration of the latest run of a monitor that has found its service running.
+    pub fn previous_duration_ms(&self, monitor: &Operation) -> Option<u64> {
+        let key = (monitor.resource.clone(), monitor.task.clone(), monitor.interval_ms);
+        let repeat = self.repeats.get(&key).filter(|it| it.is_watching() && it.last.is_running());
+        repeat.map(|repeat| repeat.took_ms)
     }
 
     fn watching_running(&self) -> impl Iterator<Item = &Repeat> {
@@ -183,7 +191,7 @@ impl Executor {
         let Some(repeat) = self.repeats.get_mut(key) else {
             return;
         };
-        (repeat.busy, repeat.is_delayed) = (false, false);
+        (repeat.busy, repeat.is_delayed, repeat.took_ms) = (false, false, outcome.exec_ms);
         repeat.next_at_ms = repeat.next_at_ms.min(now_ms.saturating_add(key.2));
         let outcome = repeat.objection.clone().filter(|_| outcome.is_running()).unwrap_or(outcome);
         self.report_change(now_ms, key, outcome, out);

@@ -149,6 +149,7 @@ const DAEMON: Layers = &[
     ("manifest", "the configuration in a short form"),
     ("host/priority", "real-time priority and locked memory"),
     ("host/blocking", "calls that may hang"),
+    ("host/interfaces", "links and their addresses"),
     ("host/block_device", "direct access to shared disks"),
     ("host/fabric", "messages between machines"),
     ("host/config", "a machine's configuration file"),

@@ -94,6 +94,9 @@ fn defect(
                 .of(id)
                 .advised("wait: that counts as a failure once lockstep-health-warm-up has passed")
         }
+        (Subject::Service { resource }, Verdict::Overdue { timeout_s }) => {
+            overdue(base_name(resource), &on, *timeout_s)
+        }
         (Subject::Service { resource }, Verdict::Unresolved { why, is_checked }) => {
             unresolved(base_name(resource), &on, why, *is_checked)
         }
@@ -161,6 +164,13 @@ fn catches_up(id: &str, on: &str, unit: &str) -> Problem {
         .of(id)
         .advised(format!("set Persistent=false on {on}, and run `systemctl daemon-reload`, then:"))
         .helped_by(CHECK)
+}
+
+fn overdue(id: &str, on: &str, timeout_s: u64) -> Problem {
+    Problem::new(Severity::Warning, format!("{id} may hang on {on}"))
+        .because("its monitor takes much longer than before")
+        .of(id)
+        .advised(format!("wait: the monitor fails once it has run for {timeout_s} s"))
 }
 
 fn unresolved(id: &str, on: &str, why: &str, is_checked: bool) -> Problem {

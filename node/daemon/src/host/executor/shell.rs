@@ -554,7 +554,7 @@ impl Shell {
 
     fn start(&mut self, start: StartRun) {
         self.sources.avoid(&start.operation);
-        self.watcher.run_begins(&start);
+        self.watcher.run_begins(&start, &self.core);
         let force = self.watcher.force_for(&start.operation);
         let is_held = self.core.may_run(&start.operation.resource);
         let guest = self.watcher.guest_run(&start.operation, is_held);

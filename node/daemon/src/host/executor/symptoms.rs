@@ -12,6 +12,7 @@ mod kernel;
 mod local_faults;
 mod mounts;
 mod names;
+mod overdue;
 mod prerequisites;
 mod processes;
 mod space;
@@ -36,9 +37,9 @@ use tokio::time::{Instant, sleep_until};
 
 use self::health_checks::HealthChecks;
 use self::held_failures::HeldFailures;
-use self::kernel::Network;
 use self::local_faults::LocalFaults;
 use self::names::Names;
+use self::overdue::Overdue;
 use self::prerequisites::InUse;
 use self::space::Space;
 use super::guests::{GuestRun, Guests};
@@ -46,6 +47,7 @@ use super::leftovers::Force;
 use super::relay::Relay;
 use super::warnings::Warnings;
 use crate::host::agent::{Agents, BUNDLED_PROVIDER, Ending};
+use crate::host::interfaces::Network;
 
 /// Upper bound on symptoms that wait for the executor. Further ones are left to polling.
 const MAX_WAITING: usize = 1024;
@@ -127,6 +129,7 @@ pub(super) struct Watcher {
     held_failures: HeldFailures,
     local_faults: LocalFaults,
     names: Names,
+    overdue: Overdue,
     warnings: Warnings,
     space: Space,
     in_use: watch::Sender<InUse>,
@@ -168,6 +171,7 @@ impl Watcher {
             held_failures: HeldFailures::default(),
             local_faults: LocalFaults::default(),
             names: Names::default(),
+            overdue: Overdue::default(),
             space: Space::start(warnings.clone()),
             warnings,
             in_use,
@@ -304,13 +308,17 @@ impl Watcher {
         self.guests.run_of(operation, is_held, move || on_end(Ending::Abrupt))
     }
 
-    pub(super) fn run_begins(&mut self, start: &StartRun) {
+    pub(super) fn run_begins(&mut self, start: &StartRun, core: &Executor) {
         let &StartRun { run, ref order, ref operation, .. } = start;
         let Operation { resource, agent, .. } = operation;
         self.local_faults.run_begins(run, operation);
         self.space.run_begins(run, operation);
         if agent.class == "stonith" || agent.provider.as_deref() == Some(BUNDLED_PROVIDER) {
             return;
+        }
+        if let Some(previous_ms) = core.previous_duration_ms(operation) {
+            let previous = Duration::from_millis(previous_ms);
+            self.overdue.run_begins(run, operation, previous, &self.warnings);
         }
         if operation.task == "stop" {
             self.of_processes.remove(resource);
@@ -341,6 +349,7 @@ impl Watcher {
     }
 
     pub(super) fn run_ended(&mut self, run: RunId) {
+        self.overdue.run_ended(run);
         let Some((Operation { resource, parameters, .. }, Some(agent))) = self.runs.remove(&run)
         else {
             return;

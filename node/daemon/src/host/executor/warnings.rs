@@ -9,6 +9,7 @@ use tokio::sync::watch;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Topic {
     WarmUp,
+    Monitor,
     Name,
     Space,
     Guest,

@@ -9,11 +9,10 @@ use std::net::{IpAddr, SocketAddr};
 use lockstep_base::machine::source_towards;
 use lockstep_consensus::routes::Source;
 use lockstep_model::orders::Operation;
-use nix::ifaddrs::getifaddrs;
-use nix::sys::socket::SockaddrStorage;
 use tokio::sync::watch;
 
 use crate::host::blocking::may_block;
+use crate::host::interfaces::{Network, is_in_subnet, network};
 
 /// What a process knows about the addresses of its machine. Clones share that.
 #[derive(Clone, Debug, Default)]
@@ -30,12 +29,6 @@ enum Rank {
     Own,
     Unknown,
     Floating,
-}
-
-/// An address of this machine, with the mask of its subnet.
-struct Local {
-    address: IpAddr,
-    mask: IpAddr,
 }
 
 impl Sources {
@@ -64,9 +57,12 @@ impl Sources {
 
     /// An address that is better than the kernel's. It has to share a subnet with that one or with the peer, because
     /// another network may have no way back.
-    fn better(&self, of_kernel: IpAddr, peer: IpAddr, all: &[Local]) -> Option<IpAddr> {
-        let near = all.iter().filter(|it| it.is_beside(of_kernel) || it.is_beside(peer));
-        let best = near.map(|it| it.address).min_by_key(|it| self.rank(*it))?;
+    fn better(&self, of_kernel: IpAddr, peer: IpAddr, network: &Network) -> Option<IpAddr> {
+        let all = network.values().flat_map(|interface| &interface.addresses);
+        let near = all.filter(|(own, mask)| {
+            [of_kernel, peer].into_iter().any(|other| is_in_subnet(**own, **mask, other))
+        });
+        let best = near.map(|(address, _)| *address).min_by_key(|it| self.rank(*it))?;
         (self.rank(best) < self.rank(of_kernel)).then_some(best)
     }
 }
@@ -78,32 +74,14 @@ impl Source for Sources {
         if self.rank(of_kernel) <= best {
             return None;
         }
-        self.better(of_kernel, peer, &may_block(local_addresses))
+        self.better(of_kernel, peer, &may_block(network).ok()?)
     }
-}
-
-impl Local {
-    fn is_beside(&self, other: IpAddr) -> bool {
-        match (self.address, self.mask, other) {
-            (IpAddr::V4(own), IpAddr::V4(mask), IpAddr::V4(other)) => own & mask == other & mask,
-            (IpAddr::V6(own), IpAddr::V6(mask), IpAddr::V6(other)) => own & mask == other & mask,
-            _ => false,
-        }
-    }
-}
-
-fn local_addresses() -> Vec<Local> {
-    let ip = |any: SockaddrStorage| {
-        let v4 = any.as_sockaddr_in().map(|it| IpAddr::from(it.ip()));
-        v4.or_else(|| any.as_sockaddr_in6().map(|it| it.ip().into()))
-    };
-    let all = getifaddrs().into_iter().flatten();
-    all.filter_map(|it| Some(Local { address: ip(it.address?)?, mask: ip(it.netmask?)? })).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::host::interfaces::Interface;
 
     #[test]
     fn a_floating_address_gives_way_to_a_lasting_one_of_the_same_network() {
@@ -117,7 +95,8 @@ mod tests {
             ("fd00::100", "ffff:ffff:ffff:ffff::"),
             ("fd00::1", "ffff:ffff:ffff:ffff::"),
         ];
-        let local = local.map(|(address, mask)| Local { address: ip(address), mask: ip(mask) });
+        let addresses = local.map(|(address, mask)| (ip(address), ip(mask))).into();
+        let local = Network::from([("eth0".into(), Interface { is_running: true, addresses })]);
         let own = ["10.1.0.1", "10.0.0.1", "fd00::1"].map(|it| SocketAddr::new(ip(it), 4748));
         let (controller, worker) =
             (Sources::new(watch::Sender::new(own.into())), Sources::default());

@@ -32,11 +32,13 @@ pub(super) async fn report(
         }
         let present = warnings.borrow_and_update().clone();
         let earlier = std::mem::replace(&mut topics, present.keys().cloned().collect());
+        let results = checked.borrow_and_update().clone();
         // Without results, a report would erase those of the previous executor.
-        let Some(mut report) = checked.borrow_and_update().clone() else {
+        if results.is_none() && sent.is_none() && demands.borrow().has_report {
             check_again.notify_one();
             continue;
-        };
+        }
+        let mut report = results.unwrap_or_default();
         // A completed migration, or a hypervisor that is back, disproves what a check has found.
         if !earlier.is_subset(&topics) && report.findings.iter().any(|it| it.verdict.is_defect()) {
             check_again.notify_one();

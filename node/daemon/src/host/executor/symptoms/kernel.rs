@@ -2,16 +2,13 @@
 //!
 //! An event of the kernel only says that a list has changed. Comparing the lists also copes with lost events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use nix::ifaddrs::getifaddrs;
 use nix::libc::{RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR, RTMGRP_LINK};
-use nix::net::if_::InterfaceFlags;
 use rustix::io::Errno;
 use rustix::net::netlink::SocketAddrNetlink;
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
@@ -21,21 +18,11 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::{Reporter, Symptom, pollable};
+use crate::host::interfaces::{Network, network};
 
 const MOUNTS: &str = "/proc/self/mounts";
 /// Pause after each reading of a list, for machines on which containers come and go.
 const PAUSE: Duration = Duration::from_millis(50);
-
-/// The interfaces of this machine, by name.
-pub(super) type Network = BTreeMap<String, Interface>;
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Interface {
-    /// Whether it is up, and has a carrier.
-    pub(super) is_running: bool,
-    /// Each with its network mask.
-    pub(super) addresses: BTreeMap<IpAddr, IpAddr>,
-}
 
 pub(super) fn watch(reporter: &Reporter, present: watch::Sender<Network>) -> JoinSet<()> {
     let mut tasks = JoinSet::new();
@@ -100,22 +87,6 @@ fn losses(before: &Network, now: &Network) -> Vec<Symptom> {
     losses
 }
 
-fn network() -> io::Result<Network> {
-    let mut network = Network::new();
-    for entry in getifaddrs()? {
-        let [address, mask] = [entry.address, entry.netmask].map(|any| {
-            let v4 = any?.as_sockaddr_in().map(|it| IpAddr::from(it.ip()));
-            v4.or(any?.as_sockaddr_in6().map(|it| IpAddr::from(it.ip())))
-        });
-        // An address with a label is listed as `LINK:LABEL`.
-        let link = entry.interface_name.split(':').next().unwrap_or_default();
-        let interface = network.entry(link.to_owned()).or_default();
-        interface.addresses.extend(address.zip(mask));
-        interface.is_running |= entry.flags.contains(InterfaceFlags::IFF_RUNNING);
-    }
-    Ok(network)
-}
-
 fn mounts() -> io::Result<BTreeSet<PathBuf>> {
     let list = std::fs::read(MOUNTS)?;
     let list = String::from_utf8_lossy(&list);
@@ -125,7 +96,10 @@ fn mounts() -> io::Result<BTreeSet<PathBuf>> {
 
 #[cfg(test)]
 mod tests {
+    use std::net::IpAddr;
+
     use super::*;
+    use crate::host::interfaces::Interface;
 
     #[test]
     fn an_address_may_be_deleted_or_lose_its_link_or_its_interface() {

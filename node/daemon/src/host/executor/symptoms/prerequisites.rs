@@ -20,11 +20,11 @@ use tokio::time::{Instant, sleep};
 
 use self::answers::{Answers, Sight};
 use super::background::Background;
-use super::kernel::Network;
 use super::mounts::{self, FileSystem};
 use crate::host::executor::checker::ask;
 use crate::host::executor::relay::Relay;
 use crate::host::fabric::peer_request::PeerRequest;
+use crate::host::interfaces::Network;
 
 /// Pause between two looks. No event tells that a file system has failed.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::answers::Sight;
-use crate::host::executor::symptoms::kernel::{Interface, Network};
+use crate::host::interfaces::{Interface, Network, is_in_subnet};
 
 /// The link that has an address, if it is down.
 pub(super) fn dead_link_of(network: &Network, address: IpAddr) -> Option<&str> {
@@ -33,11 +33,7 @@ pub(super) fn sight(network: &Network, address: IpAddr, name: &str) -> Sight {
 
 /// Whether an address is in one of the networks of an interface.
 fn leads_to(interface: &Interface, address: IpAddr) -> bool {
-    interface.addresses.iter().any(|(own, mask)| match (*own, *mask, address) {
-        (IpAddr::V4(own), IpAddr::V4(mask), IpAddr::V4(other)) => own & mask == other & mask,
-        (IpAddr::V6(own), IpAddr::V6(mask), IpAddr::V6(other)) => own & mask == other & mask,
-        _ => false,
-    })
+    interface.addresses.iter().any(|(own, mask)| is_in_subnet(*own, *mask, address))
 }
 
 #[cfg(test)]
