@@ -48,6 +48,16 @@ await says n1 '^4$' pgrep --count -f 'sleep 2d$'
 for name in one each inbox; do cluster resource disable $name --wait; done
 ! on n1 pgrep -af 'sleep 2d$' || fail "a triggered unit has stayed"
 
+say "a job that takes longer to stop than its timer may"
+unit slow.timer '[Timer]' OnCalendar=02:30
+unit slow.service '[Service]' Type=oneshot KillSignal=SIGCONT TimeoutStopSec=1h 'ExecStart=/bin/sleep 3d'
+on n1 systemctl daemon-reload
+add slow slow.timer --op stop.timeout=16s
+on n1 systemctl start --no-block slow.service
+await on n1 pgrep -f 'sleep 3d$'
+cluster resource disable slow --wait
+! on n1 pgrep -af 'sleep 3d$' || fail "the slow job has stayed"
+
 say "a unit that wants a hundred others"
 unit part@.service '[Unit]' PartOf=pool.service DefaultDependencies=no '[Service]' Type=oneshot RemainAfterExit=yes ExecStart=/bin/true
 unit pool.service '[Unit]' "Wants=$(seq -s ' ' -f part@%g.service 100)" '[Service]' 'ExecStart=/bin/sleep infinity'

@@ -19,6 +19,7 @@ mod tests;
 mod triggers;
 mod unit;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use std::time::Duration;
 
 use lockstep_base::clock::Clock;
 use lockstep_model::orders::{Operation, Outcome, ResultCode, Status};
+use tokio::sync::watch;
 use zbus::OwnedObjectPath;
 
 pub use self::boot::BootHold;
@@ -64,6 +66,8 @@ pub(super) struct Systemd {
     /// Whether this process is a daemon that systemd has started.
     is_own_unit: bool,
     is_reload_pending: AtomicBool,
+    /// The units that a monitor has found running, and that have not been stopped since.
+    monitored: watch::Sender<BTreeSet<String>>,
 }
 
 impl Systemd {
@@ -73,6 +77,7 @@ impl Systemd {
             overrides: services.unit_folder.clone(),
             is_own_unit: lockstep_base::machine::own_unit().is_some(),
             is_reload_pending: AtomicBool::new(false),
+            monitored: watch::Sender::default(),
         }
     }
 
@@ -141,7 +146,7 @@ impl Systemd {
                 return Outcome::new(ResultCode::OK, Status::Done, "").with_output(text.as_bytes());
             }
             "start" => self.start(&name).await,
-            "stop" => self.stop(&name).await,
+            "stop" => self.stop(&name, super::ocf::timeout(operation)).await,
             "restart" => self.run_job(Job::Restart, &name).await,
             _ => {
                 let reason = format!("Action {task} not implemented for systemd resources");
@@ -192,7 +197,13 @@ impl Systemd {
         self.run_job(Job::Start, name).await
     }
 
-    async fn stop(self: &Arc<Self>, name: &str) -> Result<JobEnd, NotDone> {
+    async fn stop(
+        self: &Arc<Self>,
+        name: &str,
+        timeout: Option<Duration>,
+    ) -> Result<JobEnd, NotDone> {
+        let kill_at = timeout.map(triggers::kill_time);
+        self.monitored.send_if_modified(|all| all.remove(name));
         let path = self.load_patiently(name).await?;
         // If an operator has edited the unit, the next start must use the new file.
         let may_wait = self.is_own_unit && self.manager.is_current(&path).await;
@@ -203,7 +214,8 @@ impl Systemd {
             Err(error) => tracing::warn!(unit = name, %error, "cannot remove its override"),
         }
         let end = self.run_job(Job::Stop, name).await?;
-        let failure = if unit::is_trigger(name) { self.stop_triggered(name).await? } else { None };
+        let failure =
+            if unit::is_trigger(name) { self.stop_triggered(name, kill_at).await? } else { None };
         Ok(failure.unwrap_or(end))
     }
 
@@ -276,6 +288,7 @@ impl Systemd {
             };
             match state.as_deref() {
                 Ok("active" | "reloading" | "refreshing") => {
+                    self.monitored.send_if_modified(|all| all.insert(name.to_owned()));
                     return Outcome::new(ResultCode::OK, Status::Done, "");
                 }
                 Ok("activating" | "deactivating") => {}

@@ -105,6 +105,16 @@ async fn a_trigger_is_stopped_before_its_unit_unless_that_is_a_resource() {
 }
 
 #[tokio::test]
+async fn a_timer_spares_a_resource_that_the_cluster_has_found_running() {
+    let active = Unit::in_states(&["active"]);
+    let timer = Unit { triggers: vec!["job.service"], ..active.clone() };
+    let machine = Machine::with(&[("job.timer", timer), ("job.service", active)]);
+    machine.run("monitor", "systemd:job").await;
+    machine.run("stop", "systemd:job.timer").await;
+    assert_eq!(machine.systemd.calls(), ["StopUnit job.timer"]);
+}
+
+#[tokio::test]
 async fn the_stop_of_a_timer_fails_with_that_of_its_job() {
     let timer = Unit { triggers: vec!["job.service"], ..Unit::in_states(&["active"]) };
     let job = Unit { jobs_end: Some("timeout"), ..Unit::in_states(&["active"]) };
