@@ -53,7 +53,9 @@ stays address blink "$old"
 say "the switch fails"
 stays address cable down "${machines[@]}"
 await status_has "address cannot be reached on $old: its link front is down. It stays"
-cable up "${machines[@]}"
+mapfile -t others < <(printf '%s\n' "${machines[@]}" | grep -vx "$old")
+return_slowly() { cable up "${others[@]}" && sleep 4 && cable up "$old"; }
+stays address return_slowly
 await says n1 '^OK' lockstep status --check
 say "a cable is pulled, and only one other machine has one"
 spare=$(printf '%s\n' "${machines[@]}" | grep -vx "$old" | tail -n 1)
@@ -119,6 +121,7 @@ say "ext4 meets an error"
 inject_error
 moves "$old" "${is_writable[@]}"
 await status_has "ext4 would not work on $old: $folder has become read-only after an error"
+says n1 "has a fault on $old" lockstep resource rename ext4 data || fail "a rename would forget the fault"
 
 say "the storage fails for all machines"
 old=$(host "${is_writable[@]}")

@@ -6,7 +6,6 @@ use lockstep_engine::Severity;
 use lockstep_model::cluster::nodes::prerequisites::{self, Condition, Prerequisite, Question};
 use lockstep_model::cluster::nodes::unfit::is_banned;
 use lockstep_model::cluster::{base_name, status};
-use lockstep_model::command_line::CommandLine;
 
 use super::{Overview, Problem, Seen, listed};
 
@@ -71,8 +70,7 @@ fn described(question: &Question, fault: &str, effect: Effect, on: &str) -> Prob
             .advised(repair),
         Effect::Stays => Problem::new(Severity::Error, headline)
             .because(&format!("{fault}. It stays, because no better node may take it"))
-            .advised(format!("{repair}. This moves it anyway:"))
-            .helped_by(CommandLine::new("lockstep resource move").arg(id)),
+            .advised(repair),
     };
     problem.of(id)
 }

@@ -15,6 +15,7 @@ use super::configuration::expect_epoch;
 use crate::cluster::command::Epoch;
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
+use crate::cluster::nodes::prerequisites;
 use crate::cluster::plans::action::{changes_role, resource};
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, status};
@@ -35,6 +36,15 @@ impl Cluster {
         for (old, new) in names {
             if let Some(why) = self.work_on(old) {
                 return Err(Refusal::NotRenamedYet { resource: old.clone(), why });
+            }
+            // Executors remember a fault under the old name, and only those that have the service learn the new one.
+            let mut faults = prerequisites::conditions(&self.cib).filter(|(node, it)| {
+                it.question.resource == *old && it.fault.is_some() && self.nodes.is_online(node)
+            });
+            if let Some((node, _)) = faults.next() {
+                let why =
+                    format!("its link or file system has a fault on {node}. See `lockstep status`");
+                return Err(refused(old, why));
             }
             if let Some(node) = self.nodes.records.keys().find(|node| self.has_service(node, new)) {
                 return Err(refused(old, format!("a deleted {new} may still run on {node}")));

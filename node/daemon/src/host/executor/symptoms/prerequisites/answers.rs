@@ -12,6 +12,8 @@ use tokio::time::Instant;
 
 /// Time for which a link may be away, for example while it negotiates its speed.
 const LINK_GRACE: Duration = Duration::from_secs(2);
+/// Time for which a link that has returned does not count as well. The ports of a switch do not return together.
+const LINK_SETTLES: Duration = Duration::from_secs(10);
 /// Time for a fault of a file system to show on the other nodes, if its cause is shared.
 const FOLDER_GRACE: Duration = Duration::from_secs(1);
 /// Time for which a mount that has failed counts after it is gone. Otherwise its service would come straight back, and
@@ -35,6 +37,8 @@ enum Answer {
     Well,
     /// It has failed at each look since this time.
     Doubtful(Instant),
+    /// It has worked at each look since this time, and has failed before.
+    Returned(Instant),
     Faulty {
         why: String,
         mount: Option<PathBuf>,
@@ -61,20 +65,24 @@ impl Answers {
 
     pub(super) fn learn(&mut self, question: &Question, sight: Sight, now: Instant) {
         let Some((answer, _)) = self.0.get_mut(question) else { return };
-        let grace = match question.prerequisite {
-            Prerequisite::Link { .. } => LINK_GRACE,
-            Prerequisite::Folder { .. } => FOLDER_GRACE,
-        };
+        let is_link = matches!(question.prerequisite, Prerequisite::Link { .. });
+        let grace = if is_link { LINK_GRACE } else { FOLDER_GRACE };
         *answer = match (&*answer, sight) {
             (Answer::Faulty { mount: Some(failed), seen_at, .. }, Sight::Works { mount })
                 if mount.as_ref() != Some(failed) && now < *seen_at + MEMORY =>
             {
                 return;
             }
+            (Answer::Doubtful(_) | Answer::Faulty { .. }, Sight::Works { .. }) if is_link => {
+                Answer::Returned(now)
+            }
+            (Answer::Returned(since), Sight::Works { .. }) if now < *since + LINK_SETTLES => return,
             (_, Sight::Works { .. }) => Answer::Well,
             (Answer::Faulty { .. }, Sight::Unknown) => return,
             (_, Sight::Unknown) => Answer::Unknown,
-            (Answer::Unknown | Answer::Well, Sight::Fails { .. }) => Answer::Doubtful(now),
+            (Answer::Unknown | Answer::Well | Answer::Returned(_), Sight::Fails { .. }) => {
+                Answer::Doubtful(now)
+            }
             (Answer::Doubtful(since), _) if now < *since + grace => return,
             (_, Sight::Fails { why, mount }) => {
                 Answer::Faulty { why: for_log(&why).into_owned(), mount, seen_at: now }
@@ -124,13 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn a_link_that_is_away_for_a_second_is_neither_well_nor_faulty() {
+    fn a_link_that_is_away_for_a_second_or_has_just_returned_is_neither_well_nor_faulty() {
         let link = || Prerequisite::Link { address: [10, 0, 0, 1].into(), name: "eth1".into() };
         let (up, down) =
             (&Sight::Works { mount: None }, &Sight::Fails { why: "x".into(), mount: None });
         let blips = [(0, down), (1_500, down), (1_600, up), (1_700, down), (3_000, down)];
-        assert_eq!(play(link(), &blips), "??w??");
-        assert_eq!(play(link(), &[(0, down), (2_000, down), (2_100, up)]), "?fw");
+        assert_eq!(play(link(), &blips), "?????");
+        let returns = [(0, up), (1, down), (2_001, down), (2_100, up), (12_000, up), (12_100, up)];
+        assert_eq!(play(link(), &returns), "w?f??w");
     }
 
     #[test]
