@@ -31,6 +31,14 @@ on n2 grep -q tcp_user_timeout=900 /etc/db/node.conf
 sql n1 'select pg_terminate_backend(pid) from pg_stat_replication' >/dev/null
 await_whole
 
+say "a higher limit, only on the primary"
+sql n1 'alter system set max_connections = 200'
+quietly on n1 lockstep resource restart db --yes
+await_whole
+for machine in "${machines[@]}"; do expect "max_connections on $machine" "$(sql "$machine" 'show max_connections')" 200; done
+quietly on n1 sh -ec 'lockstep resource cleanup db --wait; lockstep node wait n1.example.org'
+expect primary "$(primary)" n1
+
 say "a new copy"
 type_section "$guide" "Copy a replica again"
 await_whole
@@ -64,7 +72,8 @@ say "the new version fails over, and rewinds"
 quietly on n2 lockstep node fence n1.example.org --wait
 restore_power n1
 await_whole
-quietly on n2 sh -ec 'lockstep resource cleanup db --wait; lockstep resource move db n1.example.org --promoted --wait'
+quietly on n2 sh -ec 'lockstep resource cleanup db --wait; lockstep node wait n1.example.org
+    lockstep resource move db n1.example.org --promoted --wait'
 quietly on n2 lockstep resource clear db --wait
 await_whole
 
