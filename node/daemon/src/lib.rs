@@ -35,7 +35,7 @@ pub mod analysis {
     pub mod problems;
     pub mod redact;
     pub mod remedies;
-    mod replication;
+    pub mod replication;
     pub mod rollout;
     pub(crate) mod timers;
 }

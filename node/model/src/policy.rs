@@ -30,7 +30,7 @@ use crate::cluster::status;
 
 pub use admission::outside_own_schema;
 pub use admission::{Admitted, LACKS_FENCING, NotAdmitted, Note, admit, lacks_fencing, unusable};
-pub(crate) use outlook::next_nodes;
+pub use outlook::next_nodes;
 
 /// The value of `crm-debug-origin` for results that Lockstep writes.
 const ORIGIN: &str = "lockstep";

@@ -19,6 +19,7 @@ await status_has 'db cannot be promoted on n3: its agent gives it the promotion 
 await status_has 'does not survive the loss of n1 or n2'
 says n1 'db will have no sound replica' lockstep drill --what n2
 says n1 'n2 cannot be spared' lockstep node wait n2 --spare --timeout 3
+says n1 'its agent bars that replica' lockstep resource move db n3 --promoted
 says n1 'n3 can be spared' lockstep node wait n3 --spare
 
 say "the last sound replica goes into standby"
@@ -31,7 +32,7 @@ cut_power n2
 await says n3 'db.* would stay down' lockstep cluster take-over
 says n3 /var/lib/lockstep lockstep cluster take-over --force
 on n3 ip rule delete ipproto tcp dport 5432 iif lo to 10.77.0.0/24 blackhole
-remedy='lockstep node attribute set n3 master-db 1000'
+remedy='lockstep node attribute set n3 master-db 2000'
 await status_has "lose what it lacks: $remedy"
 says n3 "$remedy\$" lockstep explain -L db-clone
 on n3 sh -c "$remedy"

@@ -7,6 +7,7 @@
 mod tests;
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use lockstep_engine::Cluster;
 use lockstep_engine::config::{Resource, Role, Variant};
@@ -21,6 +22,7 @@ use lockstep_model::cluster::base_name;
 use lockstep_model::cluster::plans::policy::guarded;
 use lockstep_model::edit;
 use lockstep_model::known_agents::{Fact, facts};
+use lockstep_model::policy::next_nodes;
 
 /// Upper bound on the wait for a replica's new score, in seconds.
 const MAX_SCORE_AGE_S: i64 = 120;
@@ -59,6 +61,8 @@ pub(super) struct Replication {
     /// The nodes of the primaries.
     pub(super) primaries: Vec<String>,
     pub(super) replicas: Vec<Replica>,
+    /// The number of configured instances.
+    size: usize,
     facts: Vec<Fact>,
 }
 
@@ -99,6 +103,7 @@ impl Replication {
             primitives: members.iter().map(|it| it.config_id.clone()).collect(),
             primaries: Vec::new(),
             replicas: Vec::new(),
+            size: instances.iter().filter(|id| !state.resources[**id].removed).count(),
             facts: agents.flat_map(|it| facts(&it.agent)).copied().collect(),
         };
         for &instance in instances.iter() {
@@ -166,6 +171,18 @@ impl Replication {
         self.primaries.len() == 1 && self.replicas.iter().all(|it| it.fitness == Fitness::Barred)
     }
 
+    /// Whether this node has one of the last two sound copies, of which one is the primary.
+    pub(super) fn needs_for_replication(&self, node: &str) -> bool {
+        let sound = self.replicas.iter().filter(|it| it.fitness == Fitness::Sound);
+        let nodes = Vec::from_iter(self.primaries.iter().chain(sound.map(|it| &it.node)));
+        !self.primaries.is_empty() && nodes.len() == 2 && nodes.iter().any(|it| *it == node)
+    }
+
+    /// Whether writes would wait without this node, although a further instance could run. A pair has no such choice.
+    pub(super) fn awaits_another_replica(&self, node: &str) -> bool {
+        self.has(Fact::AwaitsReplicas) && self.size > 2 && self.needs_for_replication(node)
+    }
+
     /// The time after which a monitor has renewed a score, in seconds: the longest interval. A monitor that is too rare
     /// to wait for only counts if there is no other.
     pub(super) fn score_age_s(&self, cib: &Document) -> i64 {
@@ -174,6 +191,23 @@ impl Replication {
         let seconds = intervals.filter(|ms| *ms > 0).map(|ms| ms / 1000);
         seconds.max_by_key(|s| (*s <= MAX_SCORE_AGE_S, *s)).map_or(0, |s| s.min(MAX_SCORE_AGE_S))
     }
+}
+
+/// The service and the node of a barred replica that would be promoted after a change, and not without it. The healthy
+/// primary would be demoted first, and the agent would then refuse the promotion, or lose writes.
+pub fn barred_promotion(
+    [before, after]: [&Document; 2],
+    now: Timestamp,
+) -> Option<(String, String)> {
+    Replication::of_cib(after, now).into_iter().find_map(|replication| {
+        replication.barred().next()?;
+        let primitives = BTreeSet::from_iter(replication.primitives.iter().map(String::as_str));
+        let [old, new] =
+            [before, after].map(|cib| next_nodes(cib, &primitives, Role::Promoted, now));
+        let mut nodes = replication.barred().map(|it| &it.node);
+        let node = nodes.find(|node| new.contains(*node) && !old.contains(*node))?;
+        Some((replication.name.clone(), node.clone()))
+    })
 }
 
 /// The primitives of an instance.

@@ -111,7 +111,7 @@ impl Situation<'_> {
             .and_then(|reserve| reserve.machines.iter().find(|machine| machine.node == node));
         match (self.lacking_votes.first(), drill) {
             (Some(other), _) => Some(format!("the controller of {other} is not back")),
-            (_, Some(drill)) if drill.survived => None,
+            (_, Some(drill)) if drill.survived => self.why_writes_would_wait(node),
             (_, Some(_)) => {
                 let drill = CommandLine::new("lockstep drill --what").arg(node);
                 Some(format!("{node} cannot be spared: see `{drill}`"))
@@ -123,6 +123,14 @@ impl Situation<'_> {
             }
             _ => Some(self.why_no_reserve(node)),
         }
+    }
+
+    fn why_writes_would_wait(self, node: &str) -> Option<String> {
+        let all = Replication::of_cib(self.cib, Timestamp::utc(self.now));
+        let name = &all.iter().find(|it| it.awaits_another_replica(node))?.name;
+        Some(format!(
+            "{node} cannot be spared: writes to {name} would wait. Bring another replica back, or set clone-max=2"
+        ))
     }
 
     /// A status with an error has no good news from drills, however long one waits.
@@ -176,12 +184,8 @@ fn is_standby(cib: &Document, node: &str) -> bool {
 
 /// The warning about a machine without which a primary is left with no replica that could take over.
 pub fn last_replica(cib: &Document, node: &str, now: Timestamp) -> Option<String> {
-    let is_last = |it: &Replication| {
-        let sound = it.replicas.iter().filter(|it| it.fitness == Fitness::Sound);
-        let nodes = Vec::from_iter(it.primaries.iter().chain(sound.map(|it| &it.node)));
-        !it.primaries.is_empty() && nodes.len() == 2 && nodes.iter().any(|it| *it == node)
-    };
-    let alone = Replication::of_cib(cib, now).into_iter().filter(is_last);
+    let all = Replication::of_cib(cib, now).into_iter();
+    let alone = all.filter(|it| it.needs_for_replication(node));
     let alone = Vec::from_iter(alone.map(|it| it.name));
     let verb = if alone.len() == 1 { "has" } else { "have" };
     (!alone.is_empty())

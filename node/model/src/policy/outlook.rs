@@ -37,7 +37,7 @@ pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
 
 /// The nodes on which the next plan gives one of these primitives at least this role. Like the cluster, it avoids
 /// half-broken nodes.
-pub(crate) fn next_nodes(
+pub fn next_nodes(
     cib: &Document,
     primitives: &BTreeSet<&str>,
     least: Role,

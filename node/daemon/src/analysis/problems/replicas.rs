@@ -18,8 +18,8 @@ use crate::analysis::replication::{Fitness, Replica, Replication};
 /// Time for a new replica to connect, beyond the interval of the monitor that rates it, in seconds.
 const CONNECT_S: i64 = 15;
 
-/// The score that an operator gives by hand.
-const BY_HAND: &str = "1000";
+/// The score that an operator gives by hand. With a lower one, `lockstep-postgresql` would wait for a second copy.
+const BY_HAND: &str = "2000";
 
 pub(super) fn add(seen: &Seen<'_>, past: &Past, now: Timestamp, overview: &mut Overview) {
     for replication in Replication::all(seen.cib, seen.cluster, now) {

@@ -185,7 +185,7 @@ fn the_remedy_without_a_primary_gives_one_and_prefers_a_replica_that_is_not_barr
     ] {
         let mut cib = Database { agent, instances, ..USUAL }.cib();
         let problem = Assessment::of_cib(&cib, NOW).problems.remove(0);
-        let command = format!("lockstep node attribute set {node} master-db 1000");
+        let command = format!("lockstep node attribute set {node} master-db 2000");
         assert_eq!(problem.command, Some(command), "{problem:?}");
         assert!(problem.advice.as_ref().is_some_and(|it| it.contains(warning)), "{problem:?}");
         attributes::set_permanent(&mut cib, node, "master-db", Some("1000"));
@@ -207,5 +207,30 @@ fn a_daily_check_does_not_make_each_machine_wait_longer() {
         );
         let cib = parse(&text);
         assert_eq!(Replication::of_cib(&cib, NOW)[0].score_age_s(&cib), expected_s);
+    }
+}
+
+#[test]
+fn a_change_that_promotes_a_barred_replica_is_found() {
+    for (node, is_barred) in [("n2", false), ("n3", true)] {
+        let moved = format!(
+            "<rsc_location id='l' rsc='dbs' role='Promoted' node='{node}' score='INFINITY'/>"
+        );
+        let after = Database { constraints: &moved, ..USUAL }.cib();
+        let expected = is_barred.then(|| ("db".to_owned(), node.to_owned()));
+        assert_eq!(barred_promotion([&USUAL.cib(), &after], NOW), expected);
+        assert_eq!(barred_promotion([&after, &after], NOW), None);
+    }
+}
+
+#[test]
+fn the_last_synchronous_replica_is_needed_unless_the_database_is_a_pair() {
+    let pair = "<nvpair id='max' name='clone-max' value='2'/>";
+    for (agent, options, is_needed) in
+        [("pgsqlms", "", true), ("pgsqlms", pair, false), ("Any", "", false)]
+    {
+        let instances = ["promote 1001", "start 1000", "stop"];
+        let all = Replication::of_cib(&Database { agent, instances, options, ..USUAL }.cib(), NOW);
+        assert_eq!(all[0].awaits_another_replica("n2"), is_needed, "{agent} {options}");
     }
 }

@@ -6,6 +6,7 @@ use std::cell::LazyCell;
 
 use lockstep_base::text::{listed, some_of};
 use lockstep_daemon::analysis::changes;
+use lockstep_daemon::analysis::replication::barred_promotion;
 use lockstep_daemon::api::types::Preview;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::status::pacemaker;
@@ -24,7 +25,9 @@ pub(crate) fn refuse_hazards(live: &Live, cibs: [&Document; 2], consent: Consent
     if consent.fencings || live.is_file() {
         return Ok(());
     }
-    let hazard = early_end_of_migration(cibs).or_else(|| new_gap(cibs, Platform::detect));
+    let hazard = early_end_of_migration(cibs)
+        .or_else(|| new_gap(cibs, Platform::detect))
+        .or_else(|| unsound_primary(cibs));
     hazard.map_or(Ok(()), |why| Err(refused(&why)))
 }
 
@@ -98,6 +101,15 @@ fn new_gap([before, after]: [&Document; 2], platform: fn() -> Platform) -> Optio
             some_of(&services)
         )
     })
+}
+
+fn unsound_primary(cibs: [&Document; 2]) -> Option<String> {
+    let (service, node) = barred_promotion(cibs, Live::now())?;
+    let wait = CommandLine::new("lockstep node wait").arg(&node);
+    Some(format!(
+        "{service} would be promoted on {node}, although its agent bars that replica\n\
+         `{wait}` waits until it has caught up."
+    ))
 }
 
 fn early_end_of_migration([before, after]: [&Document; 2]) -> Option<String> {
