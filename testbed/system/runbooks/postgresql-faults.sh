@@ -7,7 +7,7 @@ for machine in "${machines[@]}"; do
     git show 57cd3f53:packaging/lockstep-postgresql >"$root/usr/bin/lockstep-postgresql"
     switch_off "$machine"
     mkdir "$root/srv/db"
-    mount -t tmpfs -o size=400M tmpfs "$root/srv/db"
+    mount -t tmpfs -o size=800M tmpfs "$root/srv/db"
     restore_power "$machine"
 done
 serve_power &
