@@ -114,6 +114,25 @@ restore_power "$other"
 await_whole
 [ ! -s "$work/fenced" ] || fail "$(<"$work/fenced") was fenced"
 
+begin "one machine is in standby, and the primary loses its power: the only replica is promoted"
+quietly on "$old" lockstep node standby "$other" --wait
+await on "$third" test -e /var/lib/lockstep-postgresql/sole-replica
+cut_power "$old"
+await is_fenced "$old"
+await says "$third" "db .*[^g] promoted on $third" lockstep resource list
+quietly on "$third" lockstep node online "$other"
+restore_power "$old"
+expect_return "$old"
+
+begin "a typo in the settings of all machines gets none of them fenced"
+for machine in "${machines[@]}"; do on "$machine" sh -c 'echo work_mem = 64mb >>/srv/db/postgresql.conf'; done
+on "$old" lockstep resource restart db --yes >/dev/null 2>&1 || true
+await says "$old" 'invalid value for parameter "work_mem"' lockstep resource log db
+for machine in "${machines[@]}"; do on "$machine" sed -i /64mb/d /srv/db/postgresql.conf; done
+quietly on "$old" lockstep resource cleanup db
+await_whole
+[ ! -s "$work/fenced" ] || fail "$(<"$work/fenced") was fenced"
+
 begin "the only replica with the last commit is down, and the other one lags"
 quietly on "$old" lockstep resource update db --op monitor:Promoted.interval=1h --wait
 filter "$old" "ip daddr 10.77.0.${third#n} tcp sport 5432"

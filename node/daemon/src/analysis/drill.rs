@@ -42,6 +42,7 @@ use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::controller::forecast::obstacle_to_fencing;
+use lockstep_model::known_agents::Fact;
 use lockstep_model::policy::Engine;
 
 use super::replication::Replication;
@@ -75,6 +76,8 @@ pub struct Baseline {
     defects: BTreeMap<(String, String), checks::Verdict>,
     /// The nodes of the replicas that their agents bar from promotion, by service. They stay so.
     barred: BTreeMap<String, BTreeSet<String>>,
+    /// The services whose primaries confirm no write without a replica.
+    synchronous: BTreeSet<String>,
     /// The voters that have shut down while the cluster settled.
     departed: BTreeSet<String>,
     conditions: DrillConditions,
@@ -141,11 +144,24 @@ impl Baseline {
                 (node.name.as_str(), *online || node.kind != NodeKind::Cluster)
             });
             let defects = checks::of_services(&cib);
-            let barred = barred_replicas(&Replication::all(&cib, &observed, now));
+            let replications = Replication::all(&cib, &observed, now);
+            let barred = barred_replicas(&replications);
+            let awaiting = replications.into_iter().filter(|it| it.has(Fact::AwaitsReplicas));
+            let synchronous = awaiting.flat_map(|it| it.primitives).collect();
             let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
             sandbox.set_clock(now.seconds);
             let (services, departed) = (Services::of(state), BTreeSet::new());
-            Ok(Self { services, defects, barred, departed, sandbox, observed, conditions, now })
+            Ok(Self {
+                services,
+                defects,
+                barred,
+                synchronous,
+                departed,
+                sandbox,
+                observed,
+                conditions,
+                now,
+            })
         })
     }
 

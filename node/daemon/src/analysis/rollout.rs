@@ -129,7 +129,7 @@ impl Situation<'_> {
         let all = Replication::of_cib(self.cib, Timestamp::utc(self.now));
         let name = &all.iter().find(|it| it.awaits_another_replica(node))?.name;
         Some(format!(
-            "{node} cannot be spared: writes to {name} would wait. Bring another replica back, or set clone-max=2"
+            "{node} cannot be spared: writes to {name} would wait. Bring another replica back"
         ))
     }
 

@@ -81,7 +81,11 @@ impl Impact {
         };
         let services = after.services.iter().filter(|it| !it.expendable && is_new(&it.name));
         self.unexpected.extend(services.filter_map(|service| {
-            let why = after.why_unreplicated(service)?;
+            let is_left_alone = after.synchronous.contains(&service.name)
+                && (service.role(), service.instances.len()) == (Role::Promoted, 1)
+                && before.services.named(&service.name)?.instances.len() > 1;
+            let alone = is_left_alone.then(|| "only its primary runs".to_owned());
+            let why = after.why_unreplicated(service).or(alone)?;
             Some(format!(
                 "{} has no sound replica any more, so writes may wait ({why})",
                 service.name

@@ -234,3 +234,17 @@ fn the_last_synchronous_replica_is_needed_unless_the_database_is_a_pair() {
         assert_eq!(all[0].awaits_another_replica("n2"), is_needed, "{agent} {options}");
     }
 }
+
+#[test]
+fn a_preview_names_the_standby_of_the_only_synchronous_replica() {
+    for (agent, waits) in [("pgsqlms", true), ("Any", false)] {
+        let instances = ["promote 1001", "start 1000", "stop"];
+        let mut before = Database { agent, instances, ..USUAL }.cib();
+        attributes::set_permanent(&mut before, "n3", "standby", Some("on"));
+        let mut after = before.clone();
+        attributes::set_permanent(&mut after, "n2", "standby", Some("on"));
+        let impact = Impact::of([before, after], NOW, &DrillConditions::default(), |_| true);
+        let losses = impact.unwrap().unwrap().unexpected.concat();
+        assert_eq!(losses.contains("writes may wait (only its primary runs)"), waits, "{losses}");
+    }
+}
