@@ -4,7 +4,8 @@
 
 for machine in "${machines[@]}"; do
     root=$work/$machine/root
-    git show 57cd3f53:packaging/lockstep-postgresql >"$root/usr/bin/lockstep-postgresql"
+    # That script cannot run an installation that was moved to another folder.
+    [ -n "${LOCKSTEP_POSTGRESQL:-}" ] || git show 57cd3f53:packaging/lockstep-postgresql >"$root/usr/bin/lockstep-postgresql"
     switch_off "$machine"
     mkdir "$root/srv/db"
     mount -t tmpfs -o size=800M tmpfs "$root/srv/db"
