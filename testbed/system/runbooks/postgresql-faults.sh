@@ -125,9 +125,9 @@ quietly on "$third" lockstep node online "$other"
 restore_power "$old"
 expect_return "$old"
 
-begin "a typo in the settings of all machines gets none of them fenced"
+begin "a typo in the settings of all machines only keeps a replica from starting"
 for machine in "${machines[@]}"; do on "$machine" sh -c 'echo work_mem = 64mb >>/srv/db/postgresql.conf'; done
-on "$old" lockstep resource restart db --yes >/dev/null 2>&1 || true
+quietly on "$old" sh -ec "lockstep resource refresh db --wait; lockstep resource ban db $other --wait; lockstep resource clear db"
 await says "$old" 'invalid value for parameter "work_mem"' lockstep resource log db
 for machine in "${machines[@]}"; do on "$machine" sed -i /64mb/d /srv/db/postgresql.conf; done
 quietly on "$old" lockstep resource cleanup db

@@ -53,7 +53,7 @@ say "pcs stops three machines, and two of them start again"
 on n1 pcs cluster stop --all
 all_have_stopped
 on n1 pcs cluster start n1 n2
-await on n1 lockstep node confirm-down n3
+await on n1 lockstep node confirm-down n3 --force
 await serves
 say "the last of them stops without a quorum"
 on n1 pcs cluster stop n1 --force
