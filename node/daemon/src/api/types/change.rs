@@ -153,7 +153,7 @@ pub struct HoldRequest {
 }
 
 /// All fields of `POST /v1/attribute`, for the OpenAPI description.
-#[derive(Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
 pub struct AttributeBody {
     #[serde(flatten)]
     pub request: AttributeRequest,

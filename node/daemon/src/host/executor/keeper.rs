@@ -13,10 +13,14 @@ use std::time::Duration;
 
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_model::cluster::attributes;
+use lockstep_model::cluster::nodes::hidden_attributes;
 use tokio::sync::Notify;
 
 use super::relay::{self, Relay};
-use crate::api::types::{AppliedAnswer, AttributeRequest, LifetimeText, behalf, check_storable};
+use crate::api::types::{
+    AppliedAnswer, AttributeBody, AttributeRequest, HoldRequest, LifetimeText, behalf,
+    check_storable,
+};
 use crate::host::fabric::{Answer, Asked};
 
 #[cfg(test)]
@@ -58,7 +62,7 @@ pub(super) struct Keeper {
 #[derive(Default)]
 struct Kept {
     /// The newest value of each, with the number of its change.
-    all: BTreeMap<Key, (u64, AttributeRequest)>,
+    all: BTreeMap<Key, (u64, AttributeBody)>,
     /// Number of changes so far.
     changes: u64,
 }
@@ -68,7 +72,7 @@ type Key = (String, String, bool);
 
 impl Kept {
     /// The oldest of the kept changes, with its number.
-    fn oldest(&self) -> Option<(u64, AttributeRequest)> {
+    fn oldest(&self) -> Option<(u64, AttributeBody)> {
         let oldest = self.all.values().min_by_key(|(number, _)| *number);
         oldest.cloned()
     }
@@ -98,7 +102,7 @@ impl Keeper {
             return self.relay.ask(asked).await;
         }
         match needs_no_quorum(&asked) {
-            Some(request) => self.set(request, asked).await,
+            Some(body) => self.set(body, asked).await,
             None if !asked.change && asked.path.split('?').next() == Some(CIB) => {
                 self.cib(asked).await
             }
@@ -106,7 +110,7 @@ impl Keeper {
         }
     }
 
-    async fn set(&self, request: AttributeRequest, asked: Asked) -> Answer {
+    async fn set(&self, body: AttributeBody, asked: Asked) -> Answer {
         let turn = self.turn.lock().await;
         if self.kept().all.is_empty() {
             let answer = self.relay.ask_within(self.patience, asked.clone()).await;
@@ -114,7 +118,7 @@ impl Keeper {
                 return answer;
             }
         }
-        if self.keep(request) {
+        if self.keep(body) {
             let answer = AppliedAnswer { index: 0, events: Vec::new() };
             return Answer { code: 200, body: serde_json::to_vec(&answer).unwrap_or_default() };
         }
@@ -123,8 +127,8 @@ impl Keeper {
     }
 
     /// Returns whether there was room.
-    fn keep(&self, request: AttributeRequest) -> bool {
-        let mut kept = self.kept();
+    fn keep(&self, body: AttributeBody) -> bool {
+        let (mut kept, request) = (self.kept(), &body.request);
         let is_permanent = request.lifetime == LifetimeText::Forever;
         let key = (request.node.clone(), request.name.clone(), is_permanent);
         if kept.all.len() >= MOST && !kept.all.contains_key(&key) {
@@ -138,7 +142,7 @@ impl Keeper {
         );
         kept.changes += 1;
         let number = kept.changes;
-        kept.all.insert(key, (number, request));
+        kept.all.insert(key, (number, body));
         self.news.notify_one();
         true
     }
@@ -155,12 +159,12 @@ impl Keeper {
             // Asked for whenever a controller may listen: there may be a newer value by then.
             let next = || {
                 let oldest = self.kept().oldest();
-                let asked = self.telling(oldest.as_ref().map(|(_, request)| request));
+                let asked = self.telling(oldest.as_ref().map(|(_, body)| body));
                 told = oldest;
                 asked
             };
             let answer = self.relay.ask_newest(relay::PATIENCE, next).await;
-            if let Some((number, request)) = told
+            if let Some((number, AttributeBody { request, .. })) = told
                 && !is_open(&answer)
             {
                 self.strike_out(number, &request, &answer);
@@ -171,15 +175,16 @@ impl Keeper {
     /// The request that hands a kept change to the controllers. Attributes of other nodes are for
     /// their own executors: for them, a change without effect is sent, which only shows whether
     /// there is a quorum again.
-    fn telling(&self, request: Option<&AttributeRequest>) -> Asked {
-        match request.filter(|request| *request.node == *self.node) {
-            Some(request) => setting(request),
-            None => setting(&AttributeRequest {
-                node: self.node.as_ref().into(),
-                name: NEVER_SET.into(),
-                value: None,
-                lifetime: LifetimeText::Reboot,
-            }),
+    fn telling(&self, body: Option<&AttributeBody>) -> Asked {
+        let without_effect = AttributeRequest {
+            node: self.node.as_ref().into(),
+            name: NEVER_SET.into(),
+            value: None,
+            lifetime: LifetimeText::Reboot,
+        };
+        match body.filter(|body| *body.request.node == *self.node) {
+            Some(body) => setting(body.request.clone(), body.hold),
+            None => setting(without_effect, HoldRequest::default()),
         }
     }
 
@@ -225,7 +230,10 @@ impl Keeper {
         let Ok(mut cib) = Document::parse(&answer.body, &Limits::default()) else {
             return answer;
         };
-        for (_, request) in kept.all.values() {
+        for (_, AttributeBody { request, .. }) in kept.all.values() {
+            if request.lifetime == LifetimeText::Reboot {
+                hidden_attributes::forget_one(&mut cib, &request.node, &request.name);
+            }
             let set = match request.lifetime {
                 LifetimeText::Forever => attributes::set_permanent,
                 LifetimeText::Reboot => attributes::set_transient,
@@ -238,16 +246,17 @@ impl Keeper {
 
 /// The attribute that is to be set, if that is for this node to say: one of its present life, or a promotion
 /// score.
-fn needs_no_quorum(asked: &Asked) -> Option<AttributeRequest> {
+fn needs_no_quorum(asked: &Asked) -> Option<AttributeBody> {
     if !asked.change || asked.path != ATTRIBUTE || asked.body.len() > LONGEST {
         return None;
     }
-    let request: AttributeRequest = serde_json::from_slice(&asked.body).ok()?;
+    let body: AttributeBody = serde_json::from_slice(&asked.body).ok()?;
+    let request = &body.request;
     let is_own = request.lifetime == LifetimeText::Reboot || request.name.starts_with("master-");
     // Controllers have to see every request that they may refuse.
     let is_valid =
         check_storable(&[&request.node, &request.name], request.value.as_deref()).is_ok();
-    (is_own && is_valid).then_some(request)
+    (is_own && is_valid).then_some(body)
 }
 
 /// Answers the agents of the node `a`, which has lost all controllers after it has seen this CIB.
@@ -260,11 +269,11 @@ pub fn cut_off(cib: &str) -> impl AsyncFn(Asked) -> Answer + use<> {
     async move |asked| keeper.answer(asked).await
 }
 
-fn setting(request: &AttributeRequest) -> Asked {
+fn setting(request: AttributeRequest, hold: HoldRequest) -> Asked {
     Asked {
         change: true,
         path: ATTRIBUTE.to_owned(),
-        body: serde_json::to_vec(request).unwrap_or_default(),
+        body: serde_json::to_vec(&AttributeBody { request, hold }).unwrap_or_default(),
     }
 }
 

@@ -60,7 +60,7 @@ pub(in crate::cluster) fn forget(cib: &mut Document, node: &str) {
 }
 
 /// Deletes the hidden values of an attribute, because there is a newer one.
-pub(in crate::cluster) fn forget_one(cib: &mut Document, node: &str, name: &str) {
+pub fn forget_one(cib: &mut Document, node: &str, name: &str) {
     if let Some(pair) = hidden(cib, node, name) {
         cib.remove(pair);
     }

@@ -18,12 +18,15 @@ fn keeper() -> Keeper {
 }
 
 fn set(node: &str, name: &str, value: Option<&str>) -> Asked {
-    setting(&AttributeRequest {
-        node: node.into(),
-        name: name.into(),
-        value: value.map(str::to_owned),
-        lifetime: LifetimeText::Reboot,
-    })
+    setting(
+        AttributeRequest {
+            node: node.into(),
+            name: name.into(),
+            value: value.map(str::to_owned),
+            lifetime: LifetimeText::Reboot,
+        },
+        HoldRequest::default(),
+    )
 }
 
 fn asking_for_cib() -> Asked {
@@ -41,7 +44,7 @@ async fn question(receive: &mut mpsc::Receiver<ToController>) -> (u64, Asked) {
 /// Plays a controller that takes in the next change. Returns the change as text.
 async fn takes_in(keeper: &Keeper, receive: &mut mpsc::Receiver<ToController>) -> String {
     let (number, asked) = question(receive).await;
-    let request = needs_no_quorum(&asked).expect("an attribute is to be set");
+    let request = needs_no_quorum(&asked).expect("an attribute is to be set").request;
     let body = Vec::new();
     keeper.relay.answered(number, Answer { code: 200, body });
     let value = request.value.unwrap_or_default();
@@ -110,6 +113,19 @@ async fn a_newer_value_is_told_after_the_one_that_is_under_way() {
 }
 
 #[tokio::test]
+async fn a_kept_attribute_stays_private_or_delayed() {
+    for (private, delay_ms) in [(true, 0), (false, 5_000)] {
+        let keeper = keeper();
+        let request = needs_no_quorum(&set("n1", "lsn", Some("7"))).expect("it is one").request;
+        let asked = setting(request, HoldRequest { private, delay_ms });
+        keeper.answer(asked.clone()).await;
+        let (send, mut receive) = mpsc::channel(8);
+        let _way = keeper.relay.opened(ConnectionId(1), &send);
+        assert_eq!(question(&mut receive).await.1, asked);
+    }
+}
+
+#[tokio::test]
 async fn what_is_kept_is_bounded() {
     let keeper = keeper();
     for number in 0..MOST {
@@ -124,12 +140,15 @@ async fn what_is_kept_is_bounded() {
 #[test]
 fn only_what_a_node_says_of_itself_needs_no_quorum() {
     let lasting = |name: &str| {
-        setting(&AttributeRequest {
-            node: "n1".into(),
-            name: name.into(),
-            value: None,
-            lifetime: LifetimeText::Forever,
-        })
+        setting(
+            AttributeRequest {
+                node: "n1".into(),
+                name: name.into(),
+                value: None,
+                lifetime: LifetimeText::Forever,
+            },
+            HoldRequest::default(),
+        )
     };
     assert!(needs_no_quorum(&lasting("master-db")).is_some());
     assert!(needs_no_quorum(&lasting("standby")).is_none());
