@@ -12,7 +12,7 @@ use lockstep_daemon::host::agent::process::{Ended, Finished};
 use lockstep_daemon::host::agent::{Metadata, read_result, standard_input};
 use lockstep_fuzz::commands::hello;
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::orders::{AgentName, Device, Operation, OrderKey, Report, lists};
 use lockstep_model::policy::Engine;
 
@@ -81,7 +81,7 @@ fn record(operation: &Operation, outcome: lockstep_model::orders::Outcome) {
     let mut index = 0;
     let mut apply = |cluster: &mut Cluster, command| {
         index += 1;
-        cluster.apply(index, Entry { at: 1_700_000_000, request: None, command })
+        cluster.apply(index, Submission::new(1_700_000_000, command))
     };
     let plan = |transition| Command::Plan { transition, utc_offset: 0 };
     let commands = [

@@ -18,7 +18,7 @@ use lockstep_daemon::host::security::token;
 use lockstep_fuzz::commands::hello;
 use lockstep_fuzz::words::CIB;
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::{Command, Entry, VERSION};
+use lockstep_model::cluster::command::{Command, Submission, VERSION};
 use lockstep_model::cluster::import::{Import, Verdict};
 use lockstep_model::cluster::snapshot::compress;
 use lockstep_model::policy::Engine;
@@ -95,7 +95,7 @@ fn snapshot(bytes: &[u8]) {
         let transition = cluster.planned().saturating_add(1);
         let plan = Command::Plan { transition, utc_offset: 0 };
         for command in [Command::ReplaceConfig { expected: None, cib: CIB.into() }, up, plan] {
-            let entry = Entry { at: 1_700_000_000, request: None, command };
+            let entry = Submission::new(1_700_000_000, command);
             cluster.apply(cluster.index().saturating_add(1), entry);
         }
     };

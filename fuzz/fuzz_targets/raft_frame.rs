@@ -14,7 +14,7 @@ use lockstep_consensus::transport::frame::{
 };
 use lockstep_daemon::host::fabric::{FromController, ToController};
 use lockstep_fuzz::hostile::Hostile;
-use lockstep_model::cluster::command::Entry;
+use lockstep_model::cluster::command::Submission;
 use lockstep_model::orders::{FromExecutor, ToExecutor};
 
 #[derive(Debug, Arbitrary)]
@@ -136,7 +136,7 @@ fn node(bytes: &[u8]) {
         )* };
     }
     same!(ToExecutor, FromExecutor, ToController, FromController);
-    if let Ok(entry) = Entry::decode(bytes) {
-        assert_eq!(Entry::decode(&entry.encode()).expect("we wrote it"), entry);
+    if let Ok(entry) = Submission::decode(bytes) {
+        assert_eq!(Submission::decode(&entry.encode()).expect("we wrote it"), entry);
     }
 }

@@ -11,7 +11,7 @@ use lockstep_fuzz::checks::written_and_read;
 use lockstep_fuzz::commands::AnyCommand;
 use lockstep_fuzz::draft::{self, Draft, Edit};
 use lockstep_fuzz::few;
-use lockstep_model::cluster::command::{Command, Entry, VERSION};
+use lockstep_model::cluster::command::{Command, Submission, VERSION};
 use lockstep_model::cluster::snapshot::compress;
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::policy::Engine;
@@ -66,15 +66,15 @@ fn replace_and_patch([one, other]: [Cluster; 2], edits: &[Edit], at: i64) {
     };
     let whole = Command::ReplaceConfig { expected: None, cib: wanted.to_xml().into_bytes() };
     let [replaced, patched] = [(one, whole), (other, patch)].map(|(mut replica, command)| {
-        let applied = replica.apply(replica.index() + 1, Entry { at, request: None, command });
+        let applied = replica.apply(replica.index() + 1, Submission::new(at, command));
         (applied.outcome, format!("{:?}", applied.events), replica.cib().to_xml())
     });
     assert_eq!(replaced, patched);
 }
 
 fn apply(replicas: &mut [Cluster; 2], index: u64, at: i64, command: Command) {
-    let entry = Entry { at, request: None, command };
-    let entry = Entry::decode(&entry.encode()).expect("we wrote it");
+    let entry = Submission::new(at, command);
+    let entry = Submission::decode(&entry.encode()).expect("we wrote it");
     let [one, other] = replicas.each_mut().map(|replica| replica.apply(index, entry.clone()));
     assert_eq!(one.outcome, other.outcome, "{entry:?}");
     assert_eq!(format!("{:?}", one.events), format!("{:?}", other.events), "{entry:?}");

@@ -31,6 +31,7 @@ pub mod sandbox;
 pub mod snapshot;
 pub mod status;
 mod steps;
+pub mod store;
 pub mod testing;
 #[cfg(test)]
 mod tests;
@@ -46,7 +47,7 @@ use bincode::{Decode, Encode};
 use self::changelog::{Changelog, Messages};
 use self::cib::Cib;
 use self::claims::Claims;
-use self::command::{ControllerId, Entry};
+use self::command::{ControllerId, Submission};
 use self::event::Event;
 use self::fencing::Fencing;
 use self::migrations::Migrations;
@@ -82,6 +83,7 @@ pub struct Applied {
 }
 
 /// The replicated state.
+#[derive(Clone)]
 pub struct Cluster {
     name: String,
     voters: usize,
@@ -100,8 +102,6 @@ pub struct Cluster {
     rollout: Rollout,
     rotation: Rotation,
     ticket_holders: Holders,
-    /// Whether restoring a snapshot produced another graph than the one recorded in it.
-    diverged_from_snapshot: bool,
 }
 
 impl Cluster {
@@ -124,7 +124,6 @@ impl Cluster {
             rollout: Rollout::default(),
             rotation: Rotation::default(),
             ticket_holders: Holders::new(),
-            diverged_from_snapshot: false,
         }
     }
 
@@ -145,8 +144,13 @@ impl Cluster {
         Some(Event { index, at, what })
     }
 
+    /// Gives a shadow the index of its original.
+    pub fn follow_index(&mut self, original: &Self) {
+        self.index = original.index;
+    }
+
     /// Applies the next entry of the log.
-    pub fn apply(&mut self, index: u64, entry: Entry) -> Applied {
+    pub fn apply(&mut self, index: u64, entry: Submission) -> Applied {
         self.index = index;
         let mut happened = Vec::new();
         let outcome = self.take_entry(entry, &mut happened);

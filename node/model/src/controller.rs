@@ -55,7 +55,7 @@ use std::sync::Arc;
 
 use lockstep_base::moment::Moment;
 
-use crate::cluster::command::{Command, ControllerId, Entry, EntryError, RequestId, VERSION};
+use crate::cluster::command::{Command, ControllerId, EntryError, RequestId, Submission, VERSION};
 use crate::cluster::event::Event;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
@@ -207,7 +207,7 @@ pub enum Input {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Propose this entry, through the leader if necessary.
-    Propose(Entry),
+    Propose(Submission),
     /// Send a message to an executor.
     Tell { connection: ConnectionId, message: ToExecutor },
     /// Whether this controller may lead.
@@ -457,6 +457,11 @@ impl Controller {
         &self.cluster
     }
 
+    /// The same, for a shadow that takes its changes.
+    pub fn cluster_mut(&mut self) -> &mut Cluster {
+        &mut self.cluster
+    }
+
     /// Whether it leads, and has applied everything committed earlier.
     pub fn is_in_charge(&self) -> bool {
         self.leading.as_ref().is_some_and(|leading| leading.in_charge)
@@ -615,7 +620,7 @@ impl Controller {
         data: &[u8],
         out: &mut Vec<Effect>,
     ) -> Result<Cause, ControllerError> {
-        let entry = Entry::decode(data)?;
+        let entry = Submission::decode(data)?;
         let (at, request) = (entry.at, entry.request);
         let command = entry.command.clone();
         let planned = self.cluster.planned();
@@ -716,5 +721,5 @@ fn tell(connection: ConnectionId, message: ToExecutor) -> Effect {
 }
 
 fn propose(now: Moment, command: Command) -> Effect {
-    Effect::Propose(Entry { at: now.at, request: None, command })
+    Effect::Propose(Submission::new(now.at, command))
 }

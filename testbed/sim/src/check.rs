@@ -29,6 +29,7 @@ mod progress;
 mod returned;
 mod services;
 mod settled;
+pub(crate) mod shadow;
 mod status;
 mod time;
 mod waits;

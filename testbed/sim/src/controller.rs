@@ -14,7 +14,7 @@ use lockstep_consensus::group::{Group, GroupConfig, Persist};
 use lockstep_consensus::log::{Identity, LogStore, StoreError};
 use lockstep_consensus::types::RoleChange;
 use lockstep_daemon::host::executor::tenancy::Tenancy;
-use lockstep_model::cluster::command::Entry;
+use lockstep_model::cluster::command::Submission;
 use lockstep_model::controller::health::Measured;
 use lockstep_model::controller::{Controller, Input, Settings};
 
@@ -38,7 +38,7 @@ pub(super) const JOIN_WAIT_MS: u64 = 4_000;
 /// The one who waits for the result of a proposal to the group.
 enum Open {
     /// This controller, for an entry of its own.
-    Own(Box<Entry>),
+    Own(Box<Submission>),
     /// Another controller, on its connection, with the number that it gave the proposal.
     Other(LinkId, u64),
     /// This controller, which wants to take over without the others.
@@ -48,7 +48,7 @@ enum Open {
 /// A proposal that another controller was asked to make.
 struct PassedOn {
     to: MachineId,
-    entry: Entry,
+    entry: Submission,
     until_us: u64,
 }
 

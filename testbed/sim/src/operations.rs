@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_model::cluster::command::{
-    Cleanup, Command, Entry, Lifetime, RequestId, TicketChange,
+    Cleanup, Command, Lifetime, RequestId, Submission, TicketChange,
 };
 use lockstep_model::cluster::{Cluster, Refusal, as_patch};
 
@@ -333,14 +333,14 @@ impl World {
 
     /// The requests in these entries need not be in the log any more.
     pub(super) fn give_up_promises(&mut self, lost: Vec<bytes::Bytes>) {
-        for request in lost.into_iter().filter_map(|data| Entry::decode(&data).ok()?.request) {
+        for request in lost.into_iter().filter_map(|data| Submission::decode(&data).ok()?.request) {
             self.client.acknowledged.remove(&request);
         }
     }
 
     /// Checks that acknowledged requests are in the log and refused ones are not.
     pub(super) fn check_promises(&mut self) {
-        let decode = |data: &bytes::Bytes| Entry::decode(data).ok()?.request;
+        let decode = |data: &bytes::Bytes| Submission::decode(data).ok()?.request;
         let logged: BTreeSet<RequestId> = self.checks.log.entries().filter_map(decode).collect();
         let lost = self.client.acknowledged.difference(&logged).next();
         if let Some(lost) = lost {

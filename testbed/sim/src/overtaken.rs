@@ -7,7 +7,7 @@
 //! Nothing but the terms that executors heard of tells that it must not.
 
 use lockstep_consensus::random::Random;
-use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::command::{Command, Submission};
 
 use super::script::{Choices, Source};
 use super::world::{Event, MachineId, Part, Process, World, note};
@@ -98,6 +98,6 @@ impl World {
 
 /// Whether a leader that applies an entry has something to order by it.
 fn gives_orders(entry: &[u8]) -> bool {
-    let command = Entry::decode(entry).map(|entry| entry.command);
+    let command = Submission::decode(entry).map(|entry| entry.command);
     matches!(command, Ok(Command::Plan { .. } | Command::Overtake { .. } | Command::Report { .. }))
 }

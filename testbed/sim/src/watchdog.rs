@@ -4,7 +4,7 @@
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::random::Random;
-use lockstep_model::cluster::command::Entry;
+use lockstep_model::cluster::command::Submission;
 use lockstep_model::controller::self_fencing::{self, Device as _, Source};
 use lockstep_model::controller::{Controller, Guard, WithoutQuorum};
 
@@ -202,7 +202,7 @@ impl World {
         let asked_ms = if self.bug == Some(Bug::IgnoreTrust) { 0 } else { asked_ms };
         for command in self.use_hardware(machine, |fencing, core| fencing.in_touch(core, asked_ms))
         {
-            self.propose(machine, Entry { at, request: None, command });
+            self.propose(machine, Submission::new(at, command));
         }
     }
 

@@ -10,7 +10,7 @@ use lockstep_consensus::log::{self, Recovered};
 use lockstep_consensus::runtime::{Event, FatalError, Handle};
 use lockstep_consensus::types::{EntryKind, Members, Role, RoleChange};
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::Entry;
+use lockstep_model::cluster::command::Submission;
 use lockstep_model::cluster::import::{self, Import, ImportError, OldLog, Verdict};
 use lockstep_model::cluster::plans::policy::Policy;
 use tokio::sync::mpsc;
@@ -135,7 +135,9 @@ pub(crate) fn stored_state(
     }
     for (index, data) in commands(stored).take_while(|it| it.0 <= stored.hard_state.commit) {
         match import.commit(index, data)? {
-            Verdict::Pass => drop(Entry::decode(data).map(|entry| cluster.apply(index, entry))),
+            Verdict::Pass => {
+                drop(Submission::decode(data).map(|entry| cluster.apply(index, entry)))
+            }
             Verdict::Hold => {}
             Verdict::Imported(state) => cluster = Cluster::restore(name, &state, policy.clone())?,
         }

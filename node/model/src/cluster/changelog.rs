@@ -63,7 +63,7 @@ pub enum Meaning {
 
 /// The changes, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Changelog(VecDeque<Change>);
+pub struct Changelog(pub(super) VecDeque<Change>);
 
 /// Why a configuration cannot be restored.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -22,6 +22,7 @@ use super::status::{self, TransitionKey};
 use crate::orders::{OrderKey, Outcome};
 
 /// The engine's input, before its corrections. It reads as its document.
+#[derive(Clone)]
 pub(crate) struct Cib {
     pub(super) xml: Document,
     /// Whether there has been a configuration.

@@ -20,7 +20,7 @@ use super::plans::transition::Transition;
 use crate::orders::OrderKey;
 
 /// Where each service may run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Claims {
     pub(super) ledger: Ledger,
     /// Snapshots lack it.
@@ -28,7 +28,7 @@ pub(super) struct Claims {
 }
 
 /// Finds the due actions that lack their claims, without looking at all of them after each entry.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Backlog {
     /// The number of the plan's released synapses that were looked at.
     examined: usize,

@@ -1,6 +1,6 @@
 //! The commands that change the replicated state.
 //!
-//! Every change is one [`Entry`] of the Raft log: a [`Command`] with the time of its proposal. The
+//! Every change is one [`Submission`] of the Raft log: a [`Command`] with the time of its proposal. The
 //! state machine uses no other clock.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -427,7 +427,7 @@ pub struct RequestId {
 
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Entry {
+pub struct Submission {
     /// Time of the proposal, in seconds since the epoch.
     pub at: i64,
     /// The id of the proposal, if its proposer waits for the result.
@@ -458,7 +458,12 @@ pub enum EntryError {
     Short,
 }
 
-impl Entry {
+impl Submission {
+    /// A command for whose result no client waits.
+    pub fn new(at: i64, command: Command) -> Self {
+        Self { at, request: None, command }
+    }
+
     /// Encodes the entry, preceded by its version.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = VERSION.to_le_bytes().to_vec();

@@ -17,7 +17,7 @@ use self::records::Fencings;
 use self::requests::RequestResults;
 
 /// The fencings that were requested, tried and carried out.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Fencing {
     /// Consecutive failures, by node.
     pub(super) failures: BTreeMap<String, u32>,

@@ -116,7 +116,7 @@ impl Cluster {
 
     /// Whether this controller could not rebuild the graph of the snapshot from which it started.
     pub fn diverged_from_snapshot(&self) -> bool {
-        self.diverged_from_snapshot
+        self.plans.open().any(Transition::is_outline)
     }
 
     /// The version of the configuration.

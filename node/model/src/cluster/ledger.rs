@@ -36,7 +36,7 @@ impl Role {
 
 /// The claims of all services, by service and node. The instances of a unique clone are services of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
-pub(crate) struct Ledger(BTreeMap<String, BTreeMap<String, Claim>>);
+pub(crate) struct Ledger(pub(super) BTreeMap<String, BTreeMap<String, Claim>>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Claim {

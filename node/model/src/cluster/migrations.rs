@@ -22,7 +22,7 @@ use super::nodes::Nodes;
 use super::plans::Plans;
 
 /// What is known about migrations besides the histories.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Migrations {
     pub(super) arrivals: Arrivals,
     pub(super) strays: Arrivals,

@@ -55,7 +55,7 @@ pub struct NodeRecord {
 }
 
 /// The nodes that have ever joined, or that the configuration reaches by a connection.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Nodes {
     pub(super) records: BTreeMap<String, NodeRecord>,
     /// The life of each node that has a record.
@@ -65,9 +65,9 @@ pub(crate) struct Nodes {
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,
     pub(super) renames: Renames,
-    /// Remote nodes and guests. They follow from the CIB, so snapshots lack them.
+    /// Remote nodes and guests, as the engine finds them in the CIB.
     pub(super) remote: BTreeMap<String, Reached>,
-    /// The resource in which each guest runs. It follows from the CIB, too.
+    /// The resource in which each guest runs.
     pub(super) machines: BTreeMap<String, String>,
 }
 

@@ -15,7 +15,7 @@ pub mod transition;
 mod urgency;
 
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
-use lockstep_engine::parse::Rewriter;
+use lockstep_engine::parse::{Document, Rewriter};
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
@@ -47,9 +47,32 @@ pub(crate) struct Plans {
     pub(super) endings: Endings,
     /// Writes the inputs of plans. Snapshots lack it.
     pub(super) inputs: Rewriter,
+    /// The input of a plan that was made here, until an entry has it.
+    pub(super) new_input: Option<Document>,
+}
+
+impl Clone for Plans {
+    fn clone(&self) -> Self {
+        Self {
+            transition: self.transition.clone(),
+            previous: self.previous.clone(),
+            planned: self.planned,
+            wanted: self.wanted.clone(),
+            agreement: self.agreement.clone(),
+            history: self.history.clone(),
+            endings: self.endings.clone(),
+            inputs: Rewriter::default(),
+            new_input: None,
+        }
+    }
 }
 
 impl Plans {
+    /// The latest plan, and the one before it.
+    pub(super) fn open(&self) -> impl Iterator<Item = &Transition> {
+        self.transition.iter().chain(&self.previous)
+    }
+
     pub(super) fn time(&self) -> Timestamp {
         self.transition.as_ref().map_or(Timestamp::utc(0), |plan| plan.now)
     }
@@ -107,7 +130,7 @@ impl Plans {
 
     /// The action of an order in the present plan, or in the one before.
     pub(super) fn action_of(&self, order: OrderKey) -> Option<&GraphAction> {
-        self.transition.iter().chain(&self.previous).find_map(|plan| plan.action_of(order))
+        self.open().find_map(|plan| plan.action_of(order))
     }
 
     /// Counts the next plan, and returns the reason for it.
@@ -177,8 +200,7 @@ impl Plans {
     /// Whether a report is about an unfencing for whose result no plan waits any more. Only its success still counts,
     /// unless there was another result before.
     pub(super) fn is_outdated_unfencing(&self, report: &Report) -> bool {
-        let mut plans = self.transition.iter().chain(&self.previous);
-        let place = plans.find_map(|plan| Some((plan, plan.find(report.key)?)));
+        let place = self.open().find_map(|plan| Some((plan, plan.find(report.key)?)));
         place.is_some_and(|(plan, synapse)| {
             let is_old_failure =
                 plan.number < self.planned && report.outcome.code != ResultCode::OK;

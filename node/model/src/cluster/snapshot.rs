@@ -1,7 +1,6 @@
 //! Encodes the whole state, and restores it.
 //!
-//! Graphs are not included: they are computed again from the saved inputs, and compared with the
-//! digest of the controller that made the snapshot.
+//! The engine's graphs are not included: they are computed again from the saved inputs.
 //!
 //! The saved inputs share most of their text in memory, and take many times as much space in a snapshot. So a controller
 //! streams those bytes through the compression, in both directions.
@@ -19,7 +18,6 @@ use flate2::bufread::ZlibDecoder;
 use flate2::write::ZlibEncoder;
 use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::time::Timestamp;
 
 use super::changelog::{Changelog, Messages};
 use super::cib::Cib;
@@ -41,11 +39,9 @@ use super::nodes::renames::Renames;
 use super::nodes::{NodeRecord, Nodes};
 use super::plans::Plans;
 use super::plans::agreement::Agreement;
-use super::plans::carried::Carried;
-use super::plans::dependence::Input;
-use super::plans::history::{Endings, History, Record};
-use super::plans::policy::{Digest, Policy};
-use super::plans::transition::{Progress, Transition};
+use super::plans::history::{Endings, History};
+use super::plans::policy::{Digest, Policy, Reached};
+use super::plans::transition::{StoredPlan, Transition};
 use super::rollout::Rollout;
 use super::rotation::Rotation;
 use super::tickets::Holders;
@@ -72,7 +68,7 @@ pub(super) struct Saved {
     pub(super) time: i64,
 
     /// The latest plan, and the one before it.
-    pub(super) open_plans: [Option<OpenPlan>; 2],
+    pub(super) open_plans: [Option<StoredPlan>; 2],
     pub(super) planned: u64,
     pub(super) wanted: Option<String>,
     pub(super) agreement: Agreement,
@@ -85,6 +81,8 @@ pub(super) struct Saved {
     pub(super) log_age: LogAge,
     pub(super) removals: BTreeMap<String, Removal>,
     pub(super) renames: Renames,
+    pub(super) remote: BTreeMap<String, Reached>,
+    pub(super) machines: BTreeMap<String, String>,
 
     pub(super) arrivals: Arrivals,
     pub(super) strays: Arrivals,
@@ -102,16 +100,6 @@ pub(super) struct Saved {
     pub(super) rollout: Rollout,
     pub(super) rotation: Rotation,
     pub(super) ticket_holders: Holders,
-}
-
-/// A plan for which results may still arrive, without its graph.
-#[derive(Encode, Decode)]
-pub(super) struct OpenPlan {
-    pub(super) number: u64,
-    pub(super) digest: Digest,
-    pub(super) progress: Vec<Progress>,
-    pub(super) aborted: Option<String>,
-    pub(super) carried: Vec<Carried>,
 }
 
 /// Why a snapshot cannot be restored.
@@ -210,7 +198,7 @@ pub(super) fn malformed(why: impl ToString) -> SnapshotError {
     SnapshotError::Malformed(why.to_string())
 }
 
-fn parse(xml: &str) -> Result<Document, SnapshotError> {
+pub(super) fn parse(xml: &str) -> Result<Document, SnapshotError> {
     Document::parse(xml.as_bytes(), &Limits::default()).map_err(malformed)
 }
 
@@ -240,31 +228,24 @@ impl Cluster {
             rollout,
             rotation,
             ticket_holders,
-            diverged_from_snapshot: _,
         } = self;
         let Cib { xml, is_configured, time, uuid: _, policy: _ } = cib;
-        let Plans { transition, previous, planned, wanted, agreement, history, endings, inputs: _ } =
-            plans;
-        let Nodes {
-            records,
-            lives,
-            latest_services,
-            log_age,
-            removals,
-            renames,
-            remote: _,
-            machines: _,
-        } = nodes;
+        let Plans {
+            transition,
+            previous,
+            planned,
+            wanted,
+            agreement,
+            history,
+            endings,
+            inputs: _,
+            new_input: _,
+        } = plans;
+        let Nodes { records, lives, latest_services, log_age, removals, renames, remote, machines } =
+            nodes;
         let Migrations { arrivals, strays, senders, inquiries } = migrations;
         let Fencing { failures, history: fencings, loops, request_results } = fencing;
         let Claims { ledger, backlog: _ } = claims;
-        let open = |plan: &Transition| OpenPlan {
-            number: plan.number,
-            digest: plan.digest,
-            progress: plan.all_progress().to_vec(),
-            aborted: plan.aborted.clone(),
-            carried: plan.carried().to_vec(),
-        };
         Frozen(Saved {
             name: name.clone(),
             voters: u32::try_from(*voters).unwrap_or(u32::MAX),
@@ -274,7 +255,7 @@ impl Cluster {
             cib: xml.to_xml(),
             is_configured: *is_configured,
             time: *time,
-            open_plans: [transition, previous].map(|plan| plan.as_ref().map(open)),
+            open_plans: [transition, previous].map(|plan| plan.as_ref().map(Transition::stored)),
             planned: *planned,
             wanted: wanted.clone(),
             agreement: agreement.clone(),
@@ -286,6 +267,8 @@ impl Cluster {
             log_age: log_age.clone(),
             removals: removals.clone(),
             renames: renames.clone(),
+            remote: remote.clone(),
+            machines: machines.clone(),
             arrivals: arrivals.clone(),
             strays: strays.clone(),
             senders: senders.clone(),
@@ -309,14 +292,10 @@ impl Cluster {
         bytes: &[u8],
         policy: Arc<dyn Policy>,
     ) -> Result<Self, SnapshotError> {
-        let mut saved = decode(bytes)?;
-        let open_plans = std::mem::take(&mut saved.open_plans);
-        let mut cluster = Self::without_open_plans(name, saved, policy)?;
-        cluster.reopen(open_plans)?;
-        Ok(cluster)
+        Self::of_saved(name, decode(bytes)?, policy)
     }
 
-    pub(super) fn without_open_plans(
+    pub(super) fn of_saved(
         name: &str,
         saved: Saved,
         policy: Arc<dyn Policy>,
@@ -351,7 +330,8 @@ impl Cluster {
                 log_age: saved.log_age,
                 removals: saved.removals,
                 renames: saved.renames,
-                ..Nodes::default()
+                remote: saved.remote,
+                machines: saved.machines,
             },
             migrations: Migrations {
                 arrivals: saved.arrivals,
@@ -371,42 +351,20 @@ impl Cluster {
             rollout: saved.rollout,
             rotation: saved.rotation,
             ticket_holders: saved.ticket_holders,
-            diverged_from_snapshot: false,
         };
-        cluster.nodes.remote = cluster.cib.remote_nodes_in_force();
-        cluster.nodes.machines = cluster.nodes.find_machines(&cluster.cib);
+        let [latest, previous] = saved.open_plans;
+        cluster.plans.previous = previous.map(|plan| cluster.repeat(plan)).transpose()?;
+        cluster.plans.transition = latest.map(|plan| cluster.repeat(plan)).transpose()?;
         Ok(cluster)
     }
 
-    /// Computes the graphs of the open plans again.
-    pub(super) fn reopen(
-        &mut self,
-        [latest, previous]: [Option<OpenPlan>; 2],
-    ) -> Result<(), SnapshotError> {
-        self.plans.previous = previous.map(|plan| self.recompute(plan)).transpose()?;
-        self.plans.transition = latest.map(|plan| self.recompute(plan)).transpose()?;
-        Ok(())
-    }
-
-    fn recompute(&mut self, saved: OpenPlan) -> Result<Transition, SnapshotError> {
-        let Some(plan) = self.plans.history.record(saved.number).map(Record::joined) else {
-            return Err(malformed(format!("the input of plan {} is missing", saved.number)));
-        };
-        let cib = parse(&plan.cib)?;
-        let now = Timestamp { seconds: plan.now, offset: plan.utc_offset };
-        let planned = self.cib.policy.plan(&cib, saved.number, now).map_err(malformed)?;
-        if !Carried::are_complete(&saved.carried) {
-            return Err(malformed(format!("plan {} waits for an unknown action", saved.number)));
-        }
-        let input = Input { cib: &cib, now, policy: &*self.cib.policy };
-        let mut transition =
-            Transition::of_plan(saved.number, plan.index, now, planned, Some(input), saved.carried);
-        let same =
-            transition.digest == saved.digest && transition.restore_progress(&saved.progress);
-        self.diverged_from_snapshot |= !same;
-        if let Some(reason) = saved.aborted {
-            transition.abort(reason);
-        }
-        Ok(transition)
+    /// Computes the graph of an open plan again.
+    fn repeat(&self, plan: StoredPlan) -> Result<Transition, SnapshotError> {
+        let number = plan.number;
+        let record = self.plans.history.record(number);
+        let record =
+            record.ok_or_else(|| malformed(format!("the input of plan {number} is missing")))?;
+        plan.repeat(&record.head, &parse(&record.input.joined())?, &*self.cib.policy)
+            .ok_or_else(|| malformed(format!("plan {number} waits for an unknown action")))
     }
 }

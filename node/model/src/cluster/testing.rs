@@ -11,7 +11,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
-use super::command::{Command, Entry, NodeNews, VERSION};
+use super::command::{Command, NodeNews, Submission, VERSION};
 use super::event::What;
 use super::plans::action::{instance, interval_ms, is_switching_off};
 use super::plans::policy::{ActionResult, Digest, Planned, Policy};
@@ -223,8 +223,8 @@ impl Rig {
     pub fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
         let at = 1000 + self.index as i64;
-        let entry = Entry { at, request: None, command };
-        let entry = Entry::decode(&entry.encode()).unwrap();
+        let entry = Submission::new(at, command);
+        let entry = Submission::decode(&entry.encode()).unwrap();
         let mut outcomes = Vec::new();
         for replica in &mut self.replicas {
             let applied = replica.apply(self.index, entry.clone());

@@ -29,10 +29,10 @@ pub const HOLD: &str = "hold-level";
 /// The versions of commands that the voters understand.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Versions {
-    level: u16,
+    pub(super) level: u16,
     voters: BTreeSet<ControllerId>,
     /// Announced versions above the level, by controller.
-    said: BTreeMap<ControllerId, u16>,
+    pub(super) said: BTreeMap<ControllerId, u16>,
 }
 
 impl Default for Versions {

@@ -7,7 +7,7 @@
 use lockstep_base::moment::Moment;
 
 use super::{Controller, ControllerError, Effect, Settings, is_report_due};
-use crate::cluster::command::{Command, ControllerId, Entry, RequestId};
+use crate::cluster::command::{Command, ControllerId, RequestId, Submission};
 use crate::cluster::versions;
 
 impl Controller {
@@ -60,7 +60,7 @@ impl Controller {
             let version = if is_first { versions.level() } else { wanted };
             let command = Command::Understands { controller: id, version };
             let request = is_first.then(|| self.soundings.next(&self.settings));
-            out.push(Effect::Propose(Entry { at: now.at, request, command }));
+            out.push(Effect::Propose(Submission { at: now.at, request, command }));
         }
     }
 }

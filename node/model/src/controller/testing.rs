@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use super::{Controller, Departure, Effect, Input, Settings};
-use crate::cluster::command::{Command, Entry, VERSION};
+use crate::cluster::command::{Command, Submission, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::testing::{Scripted, Step, graph};
@@ -202,7 +202,7 @@ impl Sim {
 
     /// Has the leader propose a command.
     pub fn propose(&mut self, command: Command) {
-        let entry = Entry { at: self.now().at, request: None, command };
+        let entry = Submission::new(self.now().at, command);
         let leader = self.leader.expect("there is a leader");
         self.mail.push_back(Parcel::Effect(leader, Effect::Propose(entry)));
         self.settle();
@@ -210,7 +210,7 @@ impl Sim {
 
     /// Appends a command to the log, with or without a leader.
     pub fn commit(&mut self, command: Command) {
-        self.log.push(Entry { at: self.now().at, request: None, command }.encode());
+        self.log.push(Submission::new(self.now().at, command).encode());
         self.settle();
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use lockstep_engine::parse::Rewriter;
 use lockstep_engine::places;
-use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::Effect;
 
@@ -106,7 +106,7 @@ impl LogChecks {
 
     /// The command that controllers have applied at an index.
     pub(super) fn command(&self, index: u64) -> Option<Command> {
-        Some(Entry::decode(self.entries.get(&index)?).ok()?.command)
+        Some(Submission::decode(self.entries.get(&index)?).ok()?.command)
     }
 
     /// A controller's whole state at an index.

@@ -101,6 +101,9 @@ impl World {
             let what = format!("controller {}: {rule}", machine + 1);
             self.violate("9 (no part contradicts itself)", what);
         }
+        if is_of_log {
+            self.check_shadow(machine, index.is_some());
+        }
         if let Some(data) = restored {
             self.check_restored(machine, &data);
         }

@@ -2,7 +2,7 @@
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_daemon::host::fabric::ToController;
-use lockstep_model::cluster::command::{Command, Entry, RequestId};
+use lockstep_model::cluster::command::{Command, RequestId, Submission};
 use lockstep_model::controller::Input;
 
 use super::super::bugs::Bug;
@@ -16,7 +16,7 @@ const ANSWER_US: u64 = 10_000_000;
 
 impl World {
     /// Has an entry replicated; through the leader if another controller is.
-    pub(in super::super) fn propose(&mut self, machine: MachineId, mut entry: Entry) {
+    pub(in super::super) fn propose(&mut self, machine: MachineId, mut entry: Submission) {
         if self.bug == Some(Bug::OvertakeStop) {
             self.forget_stops(machine, &mut entry.command);
         }
@@ -113,7 +113,7 @@ impl World {
         }
     }
 
-    pub(super) fn not_proposed(&mut self, machine: MachineId, entry: Entry, unknown: bool) {
+    pub(super) fn not_proposed(&mut self, machine: MachineId, entry: Submission, unknown: bool) {
         match entry.request {
             // The client continues to wait: it may be applied yet.
             Some(_) if unknown => {}
@@ -173,7 +173,7 @@ impl World {
             controller: machine as u64 + 1,
             number: controller.incarnation.wrapping_add(count),
         };
-        self.propose(machine, Entry { at, request: Some(request), command });
+        self.propose(machine, Submission { at, request: Some(request), command });
         Some(request)
     }
 }

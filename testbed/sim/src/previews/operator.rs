@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_daemon::analysis::assessment::OwnFacts;
 use lockstep_daemon::analysis::drill::preview_steps;
 use lockstep_daemon::api::types::{DrillConditions, Preview};
-use lockstep_model::cluster::command::{Cleanup, Command, Entry, Lifetime, RequestId};
+use lockstep_model::cluster::command::{Cleanup, Command, Lifetime, RequestId, Submission};
 use lockstep_model::cluster::status;
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Operation, Relocation, Scope, Step, Steps};
@@ -110,7 +110,8 @@ pub(super) fn carry_out(
         take(world, &if runs { Step::Release(hold.clone()) } else { steps.last.clone() });
         interrupted.extend(settle(world, before)?);
     }
-    let next = world.checks.log.entries().nth(logged).and_then(|data| Entry::decode(data).ok());
+    let next =
+        world.checks.log.entries().nth(logged).and_then(|data| Submission::decode(data).ok());
     let was_next = request.is_some() && next.is_some_and(|entry| entry.request == request);
     Ok(was_next.then_some(interrupted))
 }

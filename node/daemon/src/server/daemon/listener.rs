@@ -389,7 +389,7 @@ mod tests {
     use std::time::Duration;
 
     use lockstep_consensus::runtime::{self, Event, RuntimeConfig};
-    use lockstep_model::cluster::command::{Command, Entry};
+    use lockstep_model::cluster::command::{Command, Submission};
 
     use super::*;
     use crate::host::config::Timers;
@@ -432,7 +432,7 @@ mod tests {
         let mut other: Link<ToController, FromController> = Link::new(near, about.heartbeat);
         let link = Link::new(far, about.heartbeat);
         let command = Command::ConfirmFenced { node: "n1".into() };
-        let good = Entry { at: 7, request: None, command };
+        let good = Submission::new(7, command);
         let good = good.encode();
         let newer = [&u16::MAX.to_le_bytes(), &good[2..]].concat();
         let torn = good[..good.len() - 1].to_vec();

@@ -8,7 +8,7 @@ use lockstep_base::clock::{Clock, thread_time};
 use lockstep_base::moment::Moment;
 use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
 use lockstep_consensus::types::Role;
-use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::controller::health::{Disk, Measured};
 use lockstep_model::controller::{Controller, Effect, Halt, Input};
@@ -181,7 +181,7 @@ pub(super) struct Core {
     pub(super) controller: Controller,
     pub(super) group: Handle,
     pub(super) runtime: tokio::runtime::Handle,
-    proposals: mpsc::Sender<Entry>,
+    proposals: mpsc::Sender<Submission>,
     connections: BTreeMap<ConnectionId, mpsc::Sender<FromController>>,
     submissions: Submissions,
     pub(super) metrics: Metrics,
@@ -303,7 +303,7 @@ impl Core {
             Ok(commands) => {
                 let at = self.now().at;
                 for command in commands {
-                    self.propose(Entry { at, request: None, command });
+                    self.propose(Submission::new(at, command));
                 }
             }
             Err(error) => warn_of_watchdog(Err(error)),
@@ -472,7 +472,7 @@ impl Core {
         self.events.add(event);
     }
 
-    fn propose(&mut self, entry: Entry) {
+    fn propose(&mut self, entry: Submission) {
         if let Plans::Deferred(plan) = &mut self.plans
             && entry.command.is_plan()
         {
@@ -486,7 +486,7 @@ impl Core {
         if !self.proposals.is_closed() {
             tracing::warn!("too many proposals are queued");
         }
-        let Entry { request, command, .. } = error.into_inner();
+        let Submission { request, command, .. } = error.into_inner();
         if let Some(request) = request {
             let too_many = SubmitError::NotProposed("too many requests are queued".into());
             self.submissions.answer(request, Err(too_many));
@@ -499,10 +499,10 @@ impl Core {
     fn submit(&mut self, command: Command, reply: Reply) {
         let request = self.submissions.add(reply, self.about.clock.elapsed());
         let at = self.now().at;
-        self.propose(Entry { at, request: Some(request), command });
+        self.propose(Submission { at, request: Some(request), command });
     }
 
-    fn not_proposed(&mut self, entry: Entry, reason: String) -> Result<(), Ended> {
+    fn not_proposed(&mut self, entry: Submission, reason: String) -> Result<(), Ended> {
         let Some(request) = entry.request else {
             return self.step(Input::NotProposed(entry.command));
         };
@@ -524,7 +524,7 @@ impl Core {
         }
         if let Some(command) = first_cib::command(&self.about) {
             let at = self.now().at;
-            self.propose(Entry { at, request: None, command });
+            self.propose(Submission::new(at, command));
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use lockstep_model::cluster::Refusal;
-use lockstep_model::cluster::command::{Command, Entry};
+use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::event::Event;
 use lockstep_model::controller::{Departure, Input, Joined};
 use lockstep_model::orders::ConnectionId;
@@ -54,7 +54,7 @@ pub(crate) enum Message {
     Opened(ConnectionId, Joined, mpsc::Sender<FromController>),
     Submit(Command, Reply),
     Ask(Box<dyn FnOnce(&View<'_>) + Send>),
-    NotProposed(Entry, String),
+    NotProposed(Submission, String),
     /// This controller has applied everything that was committed at this time, in milliseconds by
     /// its clock.
     InTouch(u64),
@@ -77,7 +77,7 @@ pub struct CoreHandle {
     /// Whether this node has begun to leave.
     pub(super) leaving: watch::Receiver<bool>,
     /// Taken once, by the proposer.
-    pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Entry>>>>,
+    pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Submission>>>>,
     pub(super) freshness: Freshness,
     pub(super) silence: Silence,
     pub(super) drills: DrillBoard,
@@ -127,7 +127,7 @@ impl CoreHandle {
         }
     }
 
-    pub(super) fn take_proposals(&self) -> Option<mpsc::Receiver<Entry>> {
+    pub(super) fn take_proposals(&self) -> Option<mpsc::Receiver<Submission>> {
         self.proposals.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 

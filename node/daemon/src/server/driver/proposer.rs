@@ -15,7 +15,7 @@ use lockstep_consensus::group::Rejection;
 use lockstep_consensus::runtime::{GroupStatus, Handle, ProposeError};
 use lockstep_consensus::tls::{Credentials, member_name};
 use lockstep_consensus::types::NodeId;
-use lockstep_model::cluster::command::Entry;
+use lockstep_model::cluster::command::Submission;
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
@@ -112,7 +112,7 @@ pub(crate) async fn propose_passed_on(
     bytes: Vec<u8>,
     forwarded: &Forwarded,
 ) -> Result<(), NotProposed> {
-    let Ok(entry) = Entry::decode(&bytes) else {
+    let Ok(entry) = Submission::decode(&bytes) else {
         let reason = "the leader does not understand the proposal".to_owned();
         return Err(NotProposed::Invalid(reason));
     };

@@ -3,15 +3,15 @@
 use super::*;
 use crate::orders::{Outcome, ResultCode, Status};
 
-fn entry(command: Command) -> Entry {
-    Entry { at: 1, request: None, command }
+fn entry(command: Command) -> Submission {
+    Submission::new(1, command)
 }
 
 #[test]
 fn a_newer_entry_stops_a_controller_and_says_so() {
     let mut bytes = entry(Command::ConfirmFenced { node: "n1".into() }).encode();
     bytes[..2].copy_from_slice(&(VERSION + 1).to_le_bytes());
-    let error = Entry::decode(&bytes).unwrap_err();
+    let error = Submission::decode(&bytes).unwrap_err();
     assert!(matches!(error, EntryError::Newer { found } if found == VERSION + 1));
     assert!(error.to_string().contains("upgrade"), "{error}");
 }
@@ -20,12 +20,12 @@ fn a_newer_entry_stops_a_controller_and_says_so() {
 fn what_is_too_short_or_too_long_is_no_entry() {
     let whole = entry(Command::Lead { controller: 1, term: 1 }).encode();
     for short in [&[][..], &[1]] {
-        assert!(matches!(Entry::decode(short), Err(EntryError::Short)));
+        assert!(matches!(Submission::decode(short), Err(EntryError::Short)));
     }
     let long = [&whole[..], &[0]].concat();
     let cut = &whole[..whole.len() - 1];
     for bytes in [&long, cut] {
-        let decoded = Entry::decode(bytes);
+        let decoded = Submission::decode(bytes);
         assert!(matches!(decoded, Err(EntryError::Malformed(_))));
     }
 }

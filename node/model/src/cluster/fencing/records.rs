@@ -89,7 +89,7 @@ impl FencingRecord {
 
 /// The latest fencings, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Fencings(VecDeque<FencingRecord>);
+pub struct Fencings(pub(in crate::cluster) VecDeque<FencingRecord>);
 
 impl Fencings {
     /// Adds a record, and drops the oldest if there are too many.

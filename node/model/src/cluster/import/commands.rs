@@ -6,8 +6,8 @@ use bincode::Decode;
 use lockstep_base::codec::{self, CodecError};
 
 use crate::cluster::command::{
-    Cleanup, Command, ControllerId, Entry, Epoch, Lifetime, NodeNews, PowerAction, RequestId,
-    RolloutStep, RotationStep, Running, TicketChange,
+    Cleanup, Command, ControllerId, Epoch, Lifetime, NodeNews, PowerAction, RequestId, RolloutStep,
+    RotationStep, Running, Submission, TicketChange,
 };
 use crate::edit::rename::Names;
 use crate::orders::tenure::{Services, Tenant};
@@ -78,7 +78,7 @@ pub fn is_old_entry(entry: &[u8]) -> bool {
     matches!(entry, [1..=7, 0, ..])
 }
 
-pub(super) fn decode(entry: &[u8]) -> Result<Entry, CodecError> {
+pub(super) fn decode(entry: &[u8]) -> Result<Submission, CodecError> {
     let (at, _, command): (i64, Option<RequestId>, OldCommand) = codec::decode(&entry[2..])?;
-    Ok(Entry { at, request: None, command: command.into() })
+    Ok(Submission::new(at, command.into()))
 }

@@ -6,7 +6,7 @@ use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
 use super::tail::FIRST_LEVEL;
-use crate::cluster::command::{Command, Entry, Lifetime, NodeNews};
+use crate::cluster::command::{Command, Lifetime, NodeNews, Submission};
 use crate::cluster::event::What;
 use crate::cluster::life::Phase;
 use crate::cluster::migrations::duplicates;
@@ -36,7 +36,7 @@ pub(super) fn drop_later_state(cluster: &mut Cluster) {
     }
 }
 
-pub(super) fn apply(cluster: &mut Cluster, entry: Entry, news: &mut Vec<What>) {
+pub(super) fn apply(cluster: &mut Cluster, entry: Submission, news: &mut Vec<What>) {
     let level = cluster.versions.level();
     match entry.command.clone() {
         command @ (Command::ReplaceConfig { .. } | Command::PatchConfig { .. }) => {
@@ -74,14 +74,18 @@ pub(super) fn apply(cluster: &mut Cluster, entry: Entry, news: &mut Vec<What>) {
 }
 
 /// Applies an entry at the present index. Returns whether it was accepted.
-pub(super) fn apply_as_today(cluster: &mut Cluster, entry: Entry, news: &mut Vec<What>) -> bool {
+pub(super) fn apply_as_today(
+    cluster: &mut Cluster,
+    entry: Submission,
+    news: &mut Vec<What>,
+) -> bool {
     let Applied { outcome, events } = cluster.apply(cluster.index, entry);
     news.extend(events.into_iter().map(|event| event.what));
     outcome.is_ok()
 }
 
 /// A departure has kept the whole history of its node, or at the first level none of it.
-fn leave(cluster: &mut Cluster, node: &str, entry: Entry, news: &mut Vec<What>) {
+fn leave(cluster: &mut Cluster, node: &str, entry: Submission, news: &mut Vec<What>) {
     let before = cluster.cib.xml.clone();
     if !apply_as_today(cluster, entry, news) {
         return;
@@ -116,7 +120,7 @@ pub(super) fn configure(cluster: &mut Cluster, command: &Command, news: &mut Vec
 }
 
 /// Each process of an executor has begun with a clean slate, whatever had become of the one before.
-fn join(cluster: &mut Cluster, node: &str, process: u64, entry: Entry, news: &mut Vec<What>) {
+fn join(cluster: &mut Cluster, node: &str, process: u64, entry: Submission, news: &mut Vec<What>) {
     let life = cluster.nodes.lives.get(node);
     if life.is_some_and(|life| life.tenant.process != process || !life.phase.is_open())
         && !cluster.fencing.is_held(node)

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 use flate2::bufread::ZlibDecoder;
 use lockstep_base::codec;
+use lockstep_engine::time::Timestamp;
 
 use crate::cluster::changelog::{Changelog, Messages};
 use crate::cluster::fencing::loops::FencingLoops;
@@ -26,12 +27,13 @@ use crate::cluster::nodes::removal::Removal;
 use crate::cluster::nodes::renames::Renames;
 use crate::cluster::plans::agreement::Agreement;
 use crate::cluster::plans::carried::Carried;
+use crate::cluster::plans::dependence::Input;
 use crate::cluster::plans::history::{Endings, History};
 use crate::cluster::plans::policy::{Digest, Policy};
-use crate::cluster::plans::transition::Progress;
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::rollout::Rollout;
 use crate::cluster::rotation::Rotation;
-use crate::cluster::snapshot::{OpenPlan, Saved, SnapshotError, malformed};
+use crate::cluster::snapshot::{Saved, SnapshotError, malformed, parse};
 use crate::cluster::tickets::Holders;
 use crate::cluster::versions::Versions;
 use crate::cluster::{Cluster, Leadership, NodeRecord};
@@ -138,17 +140,6 @@ pub(super) fn restore(
     policy: Arc<dyn Policy>,
 ) -> Result<Cluster, SnapshotError> {
     let (five, seven, eight, nine) = decode(bytes)?;
-    let open = |plan: Option<OldPlan>, carried| {
-        plan.map(|(number, digest, progress, aborted)| OpenPlan {
-            number,
-            digest,
-            progress,
-            aborted,
-            carried,
-        })
-    };
-    let [carried, carried_before] = eight.carried;
-    let open_plans = [open(five.latest, carried), open(five.previous, carried_before)];
     let saved = Saved {
         name: five.name,
         voters: five.voters,
@@ -170,6 +161,8 @@ pub(super) fn restore(
         log_age: nine.log_age,
         removals: seven.removals,
         renames: nine.renames,
+        remote: BTreeMap::new(),
+        machines: BTreeMap::new(),
         arrivals: seven.arrivals,
         strays: nine.strays,
         senders: eight.senders,
@@ -185,7 +178,9 @@ pub(super) fn restore(
         rotation: eight.rotation,
         ticket_holders: eight.ticket_holders,
     };
-    let mut cluster = Cluster::without_open_plans(name, saved, policy)?;
+    let mut cluster = Cluster::of_saved(name, saved, policy)?;
+    cluster.nodes.remote = cluster.cib.remote_nodes_in_force();
+    cluster.nodes.machines = cluster.nodes.find_machines(&cluster.cib);
     if cluster.nodes.lives.is_empty() {
         cluster.derive_lives();
         for (node, life) in &mut cluster.nodes.lives {
@@ -193,8 +188,24 @@ pub(super) fn restore(
             life.resumed_after = life.joined_after;
         }
     }
-    if cluster.reopen(open_plans).is_err() || std::mem::take(&mut cluster.diverged_from_snapshot) {
-        (cluster.plans.transition, cluster.plans.previous) = (None, None);
-    }
+    let [carried, carried_before] = eight.carried;
+    let reopen = |plan: Option<OldPlan>, carried| {
+        plan.map_or(Some(None), |plan| repeat(&cluster, plan, carried).map(Some))
+    };
+    let open = reopen(five.previous, carried_before).zip(reopen(five.latest, carried));
+    (cluster.plans.previous, cluster.plans.transition) = open.unwrap_or_default();
     Ok(cluster)
+}
+
+/// An open plan, if today's engine repeats it.
+fn repeat(cluster: &Cluster, plan: OldPlan, carried: Vec<Carried>) -> Option<Transition> {
+    let (number, digest, progress, aborted) = plan;
+    let saved = cluster.plans.history.record(number).filter(|_| Carried::are_complete(&carried))?;
+    let (cib, policy) = (&parse(&saved.input.joined()).ok()?, &*cluster.cib.policy);
+    let now = Timestamp { seconds: saved.head.now, offset: saved.head.utc_offset };
+    let planned = policy.plan(cib, number, now).ok().filter(|it| it.digest == digest)?;
+    let input = Some(Input { cib, now, policy });
+    let mut plan = Transition::of_plan(number, saved.head.index, now, planned, input, carried);
+    plan.aborted = aborted;
+    plan.restore_progress(&progress).then_some(plan)
 }

@@ -12,7 +12,7 @@ use lockstep_engine::task::Task;
 use super::handover::Departures;
 use super::{ImportError, OldLog, commands, early, layouts};
 use crate::cluster::Cluster;
-use crate::cluster::command::{Command, ControllerId, Entry, Epoch};
+use crate::cluster::command::{Command, ControllerId, Epoch, Submission};
 use crate::cluster::event::{Event, What};
 use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::plans::action::{instance, interval_ms, is_on, is_switching_off, is_unfencing};
@@ -43,7 +43,7 @@ struct Evidence {
 }
 
 impl Evidence {
-    fn of(tail: &[(u64, Step<Entry>)]) -> Self {
+    fn of(tail: &[(u64, Step<Submission>)]) -> Self {
         let (mut evidence, mut proposed) = (Self::default(), BTreeMap::new());
         for (at, step) in tail {
             let Step::Entry(entry) = step else { continue };
@@ -132,7 +132,7 @@ impl Replay {
         }
     }
 
-    fn apply(&mut self, index: u64, Entry { mut at, mut command, .. }: Entry) {
+    fn apply(&mut self, index: u64, Submission { mut at, mut command, .. }: Submission) {
         let (level, planned) = (self.level(), self.cluster.plans.planned);
         if level < WITH_LIVES {
             // The time never went back.
@@ -142,7 +142,7 @@ impl Replay {
         let is_accepted = self.evidence.accepted.contains(&index);
         self.departures.note(&self.cluster, &command, at);
         self.prepare(&mut command, is_accepted);
-        let entry = Entry { at, request: None, command };
+        let entry = Submission::new(at, command);
         let mut news = Vec::new();
         self.cluster.index = index;
         if level < WITH_LIVES {
@@ -197,11 +197,11 @@ impl Replay {
     }
 
     /// Carries out a command that its own level has accepted, and today's step refuses.
-    fn insist(&mut self, entry: Entry, news: &mut Vec<What>) {
+    fn insist(&mut self, entry: Submission, news: &mut Vec<What>) {
         match entry.command {
             Command::Overtake { transition, utc_offset, .. } => {
                 let command = Command::Plan { transition, utc_offset };
-                early::apply_as_today(&mut self.cluster, Entry { command, ..entry }, news);
+                early::apply_as_today(&mut self.cluster, Submission { command, ..entry }, news);
             }
             command => early::configure(&mut self.cluster, &command, news),
         }

@@ -12,7 +12,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::changelog::Change;
-use crate::cluster::command::{Command, Entry, VERSION};
+use crate::cluster::command::{Command, Submission, VERSION};
 use crate::cluster::plans::history::SavedPlan;
 use crate::cluster::{attributes, status};
 use crate::policy::Engine;
@@ -121,7 +121,7 @@ fn old_entry() -> Vec<u8> {
 }
 
 fn new_entry() -> Vec<u8> {
-    Entry { at: 0, request: None, command: Command::Lead { controller: 2, term: 9 } }.encode()
+    Submission::new(0, Command::Lead { controller: 2, term: 9 }).encode()
 }
 
 /// Imports a log. Returns the facts that differ from those of 0.1.6, and the wrong inputs.

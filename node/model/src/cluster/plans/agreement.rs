@@ -18,12 +18,12 @@ const KEPT: usize = 64;
 /// The reported digests, and the controllers that have diverged.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Agreement {
-    reports: BTreeMap<u64, BTreeMap<ControllerId, Reported>>,
-    diverged: BTreeMap<ControllerId, Divergence>,
+    pub(in crate::cluster) reports: BTreeMap<u64, BTreeMap<ControllerId, Reported>>,
+    pub(in crate::cluster) diverged: BTreeMap<ControllerId, Divergence>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-struct Reported {
+pub(in crate::cluster) struct Reported {
     incarnation: u64,
     digest: Digest,
 }

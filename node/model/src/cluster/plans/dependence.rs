@@ -1,7 +1,7 @@
 //! Finds the actions of a plan that depend on actions of earlier plans.
 //!
 //! The engine has planned without the results of those, so this part of its plan is withheld. Decision 18 lists the
-//! rules, and says why they are enough. All controllers have to withhold the same actions.
+//! rules, and says why they are enough.
 
 pub(super) mod notifications;
 pub(in crate::cluster) mod relations;
@@ -12,6 +12,7 @@ mod tests;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use bincode::{Decode, Encode};
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, Synapse};
 use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
@@ -37,7 +38,7 @@ pub(in crate::cluster) struct Input<'a> {
 }
 
 /// The part of a plan that has to wait.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Dependence {
     /// Synapses that never begin, each with a carried one that it depends on.
     pub(super) withheld: BTreeMap<u32, u32>,

@@ -147,16 +147,26 @@ impl History {
         plan: Record,
         is_routine: impl Fn(u64) -> bool,
     ) {
-        self.bytes += plan.input.len() as u64;
-        self.plans.push_back(plan);
+        self.push(plan);
         while self.plans.len() > 2
             && (self.plans.len() > MAX_PLANS || self.bytes > MAX_BYTES as u64)
         {
             let mut older = self.plans.range(..self.plans.len().saturating_sub(RECENT_PLANS));
-            let routine = older.position(|plan| is_routine(plan.head.transition));
-            if let Some(dropped) = self.plans.remove(routine.unwrap_or(0)) {
-                self.bytes -= dropped.input.len() as u64;
-            }
+            let routine = older.find(|plan| is_routine(plan.head.transition));
+            self.forget(routine.map_or(self.oldest(), |plan| plan.head.transition));
+        }
+    }
+
+    /// Adds the latest plan, and drops none.
+    pub(in crate::cluster) fn push(&mut self, plan: Record) {
+        self.bytes += plan.input.len() as u64;
+        self.plans.push_back(plan);
+    }
+
+    pub(in crate::cluster) fn forget(&mut self, transition: u64) {
+        let at = self.plans.iter().position(|plan| plan.head.transition == transition);
+        if let Some(dropped) = at.and_then(|at| self.plans.remove(at)) {
+            self.bytes -= dropped.input.len() as u64;
         }
     }
 
@@ -209,7 +219,7 @@ pub struct Ending {
 /// The ends of transitions, by number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Endings {
-    all: BTreeMap<u64, Ending>,
+    pub(in crate::cluster) all: BTreeMap<u64, Ending>,
 }
 
 impl Endings {

@@ -24,7 +24,7 @@ pub struct Planned {
 }
 
 /// Kinds of nodes that are reached through a connection resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
 pub enum Reached {
     /// A machine that runs the remote daemon.
     Remote,

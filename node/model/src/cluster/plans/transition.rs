@@ -10,10 +10,13 @@
 mod candidates;
 mod overtaking;
 mod ready;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind};
+use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
@@ -21,6 +24,7 @@ pub(crate) use self::candidates::Candidates;
 use self::overtaking::Overtaking;
 pub(super) use self::ready::INFINITY;
 use self::ready::Ready;
+pub(in crate::cluster) use self::stored::StoredPlan;
 use super::action::{changes_role, is_on, is_probe, resource, waits_for_probes};
 use super::carried::Carried;
 use super::dependence::{self, Input};
@@ -38,7 +42,7 @@ pub enum Progress {
     Failed,
 }
 
-/// A graph with its progress.
+/// A graph with its progress. Copies share the graph.
 #[derive(Clone, Debug)]
 pub struct Transition {
     /// Its number, unique during the life of the cluster.
@@ -49,8 +53,10 @@ pub struct Transition {
     pub now: Timestamp,
     /// Digest of the graph as computed here.
     pub digest: Digest,
+    /// The same, as computed by the leader that has made the plan.
+    leaders_digest: Digest,
     /// The engine's graph, followed by the actions that earlier plans have left.
-    pub graph: Graph,
+    pub graph: Arc<Graph>,
     /// The reason for its abort, if it was aborted.
     pub aborted: Option<String>,
     /// Synapses that were ready when it was aborted.
@@ -59,12 +65,14 @@ pub struct Transition {
     /// Number of incomplete inputs of each synapse.
     unmet: Vec<u32>,
     /// Synapses that wait for each synapse.
-    followers: Vec<Vec<u32>>,
+    followers: Arc<[Vec<u32>]>,
     /// Waiting synapses whose inputs are complete.
     ready: Ready,
     /// The synapse of each action, by the action's number.
-    by_action: BTreeMap<u32, u32>,
-    overtaking: Overtaking,
+    by_action: Arc<BTreeMap<u32, u32>>,
+    overtaking: Arc<Overtaking>,
+    /// Whether a carried synapse without followers has ended.
+    has_ended_chain: bool,
 }
 
 impl Transition {
@@ -84,11 +92,23 @@ impl Transition {
         carried: Vec<Carried>,
     ) -> Self {
         let Planned { mut graph, digest } = planned;
-        let mut overtaking = Overtaking::extend(&mut graph, carried);
+        let last_action = graph.synapses.iter().map(|synapse| synapse.action.id).max().unwrap_or(0);
+        let mut overtaking = Overtaking::extend(&mut graph, last_action, carried);
         if let Some(input) = input.filter(|_| !overtaking.carried.is_empty()) {
             overtaking.withhold(&mut graph, input);
         }
-        let input = input.map(|input| input.cib);
+        Self::of_graph(number, index, now, (graph, digest), overtaking, input.map(|it| it.cib))
+    }
+
+    /// A transition of a graph that has all its synapses.
+    fn of_graph(
+        number: u64,
+        index: u64,
+        now: Timestamp,
+        (graph, digest): (Graph, Digest),
+        overtaking: Overtaking,
+        input: Option<&Document>,
+    ) -> Self {
         let count = graph.synapses.len();
         let mut followers = vec![Vec::new(); count];
         let mut unmet = vec![0; count];
@@ -120,15 +140,17 @@ impl Transition {
             index,
             now,
             digest,
+            leaders_digest: digest,
             aborted: None,
             ready_at_abort: BTreeSet::new(),
             progress: vec![Progress::Waiting; count],
             ready,
             unmet,
-            followers,
-            by_action,
-            overtaking,
-            graph,
+            followers: followers.into(),
+            by_action: Arc::new(by_action),
+            overtaking: Arc::new(overtaking),
+            has_ended_chain: false,
+            graph: Arc::new(graph),
         }
     }
 
@@ -275,7 +297,7 @@ impl Transition {
         }
         self.progress[synapse as usize] = if success { Progress::Done } else { Progress::Failed };
         self.ready.remove(synapse, &self.graph.synapses[synapse as usize]);
-        self.overtaking.has_ended_chain |=
+        self.has_ended_chain |=
             synapse as usize >= self.planned_count() && self.followers[synapse as usize].is_empty();
         for &follower in &self.followers[synapse as usize] {
             let at = follower as usize;

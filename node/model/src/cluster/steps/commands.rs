@@ -1,7 +1,7 @@
 //! Passes each command to its step.
 
 use super::configuration::{patch, replace};
-use crate::cluster::command::{Command, Entry, NodeNews};
+use crate::cluster::command::{Command, NodeNews, Submission};
 use crate::cluster::event::What;
 use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::refusal::Refusal;
@@ -11,7 +11,7 @@ impl Cluster {
     /// Applies an entry, and records a change of the configuration.
     pub(in crate::cluster) fn take_entry(
         &mut self,
-        entry: Entry,
+        entry: Submission,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         self.keep_time(entry.at, &entry.command);

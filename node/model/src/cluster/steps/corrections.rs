@@ -109,6 +109,7 @@ impl Cluster {
         let input = copy.as_ref().unwrap_or(&self.cib.xml);
         let result =
             (self.plans.inputs.share(input), self.cib.policy.plan(input, plan.number, plan.now));
+        self.plans.new_input = Some(copy.unwrap_or_else(|| self.cib.xml.clone()));
         for unfencing in unfencings {
             if plan.carried.iter().all(|it| it.action().key != unfencing.key) {
                 plan.put_first([unfencing]);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::cluster::command::{Cleanup, Command, Entry, VERSION};
+use crate::cluster::command::{Cleanup, Command, Submission, VERSION};
 use crate::cluster::plans::action::{expected_code, is_probe};
 use crate::cluster::testing::Rig;
 use crate::cluster::{Cluster, status};
@@ -84,7 +84,7 @@ fn a_failure_from_a_time_that_was_years_ahead_expires_after_its_timeout() {
     rig.apply(Command::Lead { controller: 1, term: 2 }).unwrap();
     rig.apply(Command::ReplaceConfig { expected: None, cib: UNHANDLED.cib().into() }).unwrap();
     rig.up("n1", 10);
-    let wrong = Entry { at: 400_000_000, request: None, command: Command::Preset };
+    let wrong = Submission::new(400_000_000, Command::Preset);
     rig.replicas[0].apply(rig.index, wrong);
     fail_starts(&mut rig);
     assert!(rig.transition().now.seconds < 2_000, "the entry of a wrong clock decides no plan");

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::cluster::command::{Command, Entry};
+use crate::cluster::command::{Command, Submission};
 use crate::cluster::testing::{Scripted, cluster_step, graph, node_up, step};
 
 /// Devices in document order: one with a list, one with a map, one for all.
@@ -23,7 +23,7 @@ fn cluster(online: &[&str]) -> Cluster {
     let mut commands = vec![Command::ReplaceConfig { expected: None, cib: CIB.into() }];
     commands.extend(online.iter().map(|node| node_up(node, 1, 1)));
     for (index, command) in (1..).zip(commands) {
-        let entry = Entry { at: 1, request: None, command };
+        let entry = Submission::new(1, command);
         cluster.apply(index, entry).outcome.unwrap();
     }
     cluster

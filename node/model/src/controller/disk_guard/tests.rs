@@ -3,7 +3,7 @@
 use lockstep_base::moment::Moment;
 
 use super::*;
-use crate::cluster::command::{Entry, VERSION};
+use crate::cluster::command::{Submission, VERSION};
 use crate::cluster::testing::{
     CIB, Scripted, cluster_step, graph, next_plan, node_up, report, tenure_of,
 };
@@ -61,10 +61,7 @@ impl Machine {
 
     fn apply(&mut self, command: Command) {
         let cluster = &mut self.controller.cluster;
-        cluster
-            .apply(cluster.index() + 1, Entry { at: 1, request: None, command })
-            .outcome
-            .unwrap();
+        cluster.apply(cluster.index() + 1, Submission::new(1, command)).outcome.unwrap();
     }
 
     fn plan(&mut self) {

@@ -2,7 +2,7 @@
 
 use super::Sim;
 use crate::cluster::attributes::SHUTDOWN;
-use crate::cluster::command::{Command, Entry, NodeNews};
+use crate::cluster::command::{Command, NodeNews, Submission};
 use crate::controller::{Effect, Input, WithoutQuorum};
 use crate::executor::Input as ExecutorInput;
 
@@ -114,7 +114,7 @@ impl Sim {
         }
     }
 
-    fn handle_proposal(&mut self, from: usize, entry: Entry) {
+    fn handle_proposal(&mut self, from: usize, entry: Submission) {
         if !self.is_running(from) || self.log_swallows {
             return;
         }

@@ -101,7 +101,7 @@ fn a_controller_that_is_still_reading_its_log_does_not_raise_a_held_level() {
         );
         // The hold is in the log before everything that this process proposes.
         let command = Command::ReplaceConfig { expected: None, cib: cib.into() };
-        let mut log = vec![Entry { at: now.at, request: None, command }];
+        let mut log = vec![Submission::new(now.at, command)];
         let mut input = Input::Members { index: 1, voters: [1].into() };
         for index in 2.. {
             for effect in controller.step(now, input).expect("a well-formed input") {
@@ -125,7 +125,7 @@ fn a_leader_promotes_only_a_learner_that_has_announced_the_leaders_version() {
     };
     let announcement = |index, version| {
         let command = Command::Understands { controller: 2, version };
-        Input::Committed { index, data: Entry { at: now.at, request: None, command }.encode() }
+        Input::Committed { index, data: Submission::new(now.at, command).encode() }
     };
     assert!(!may_promote_after(Input::Members { index: 1, voters: [1].into() }));
     assert!(!may_promote_after(Input::Role { leads: true, term: 1 }), "old learners are silent");
@@ -143,7 +143,7 @@ fn a_learner_stops_as_soon_as_the_level_exceeds_its_version() {
     let now = Moment { monotonic_ms: 10_000, at: 1_000, utc_offset: 0 };
     learner.step(now, Input::Members { index: 1, voters: [1].into() }).expect("the same level");
     let command = Command::Understands { controller: 1, version: VERSION };
-    let data = Entry { at: now.at, request: None, command }.encode();
+    let data = Submission::new(now.at, command).encode();
     let stopped = learner.step(now, Input::Committed { index: 2, data });
     assert!(matches!(stopped, Err(ControllerError::TooOld { level: VERSION, .. })), "{stopped:?}");
 }

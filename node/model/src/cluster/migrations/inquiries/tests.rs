@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 
 use crate::cluster::Cluster;
-use crate::cluster::command::{Cleanup, Command, Entry, Lifetime, VERSION};
+use crate::cluster::command::{Cleanup, Command, Lifetime, Submission, VERSION};
 use crate::cluster::migrations::{duplicates, marks};
 use crate::cluster::plans::action::{interval_ms, is_probe, meta};
 use crate::cluster::testing::{next_plan, node_up};
@@ -94,7 +94,7 @@ impl Hosts {
 
     /// Applies a command to the state, and then goes on with a snapshot of the result.
     fn apply(&mut self, command: Command) {
-        let entry = Entry { at: 1000, request: None, command };
+        let entry = Submission::new(1000, command);
         self.cluster.apply(self.cluster.index() + 1, entry).outcome.unwrap();
         self.cluster =
             Cluster::restore("test", &self.cluster.snapshot(), Arc::new(Engine)).unwrap();

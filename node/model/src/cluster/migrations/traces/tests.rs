@@ -5,7 +5,7 @@ use std::sync::Arc;
 use lockstep_engine::graph::Graph;
 
 use super::*;
-use crate::cluster::command::{Command, Entry, VERSION};
+use crate::cluster::command::{Command, Submission, VERSION};
 use crate::cluster::ledger::Role;
 use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step};
 use crate::cluster::{Cluster, Refusal};
@@ -69,7 +69,7 @@ impl Rig {
 
     fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
-        let entry = Entry { at: 1000, request: None, command };
+        let entry = Submission::new(1000, command);
         self.cluster.apply(self.index, entry).outcome
     }
 

@@ -25,27 +25,28 @@ pub(super) struct Overtaking {
     /// The synapses of orders that earlier plans gave.
     pub(super) inherited: BTreeMap<OrderKey, u32>,
     pub(super) dependence: Dependence,
-    /// Whether a carried synapse without followers has ended.
-    pub(super) has_ended_chain: bool,
+    /// The highest number of the engine's actions.
+    pub(super) last_action: u32,
+    /// Whether the engine's synapses are [blank](super::stored), unless they were ordered.
+    pub(super) is_outline: bool,
 }
 
 impl Overtaking {
     /// Adds carried actions to a graph.
-    pub(super) fn extend(graph: &mut Graph, carried: Vec<Carried>) -> Self {
+    pub(super) fn extend(graph: &mut Graph, last_action: u32, carried: Vec<Carried>) -> Self {
         let planned = graph.synapses.len();
         let first = u32::try_from(planned).unwrap_or(u32::MAX);
-        let last_id = graph.synapses.iter().map(|synapse| synapse.action.id).max().unwrap_or(0);
         let mut inherited = BTreeMap::new();
         for (offset, one) in (0u32..).zip(&carried) {
             graph.synapses.push(Synapse {
                 priority: one.priority,
-                action: GraphAction { id: last_id + 1 + offset, ..one.action.0.clone() },
+                action: GraphAction { id: last_action + 1 + offset, ..one.action.0.clone() },
                 inputs: one.inputs.iter().map(|input| first + input).collect(),
                 missing_inputs: Vec::new(),
             });
             inherited.extend(one.running.map(|running| (running.key, first + offset)));
         }
-        Self { planned, carried, inherited, ..Self::default() }
+        Self { planned, carried, inherited, last_action, ..Self::default() }
     }
 
     /// Finds the synapses that have to wait for the carried ones.
@@ -67,6 +68,9 @@ impl Overtaking {
         // The result that a withheld synapse depends on never arrives in this plan.
         for &at in withheld.keys() {
             unmet[at as usize] = unmet[at as usize].saturating_add(1);
+        }
+        if self.is_outline {
+            unmet[..self.planned].fill(1);
         }
     }
 }
@@ -152,7 +156,7 @@ impl Transition {
 
     /// Whether work from an earlier plan has ended, so that another plan may find withheld work free.
     pub(crate) fn is_outdated(&self) -> bool {
-        self.overtaking.has_ended_chain || !self.overtaking.carried.is_empty() && self.is_over()
+        self.has_ended_chain || !self.overtaking.carried.is_empty() && self.is_over()
     }
 
     /// If this plan only waits for running actions of earlier ones, and for actions that are `excused`: the number of the

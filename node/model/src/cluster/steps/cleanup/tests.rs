@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::cluster::command::{Command, Entry, TicketChange};
+use crate::cluster::command::{Command, Submission, TicketChange};
 use crate::cluster::plans::transition::Progress;
 use crate::cluster::testing::{Scripted, cluster_step, graph, next_plan, node_up, step};
 use crate::controller::testing::Sim;
@@ -37,7 +37,7 @@ impl Rig {
     fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
         let at = 1000;
-        let entry = Entry { at, request: None, command };
+        let entry = Submission::new(at, command);
         let applied = self.cluster.apply(self.index, entry);
         self.news = applied.events.into_iter().map(|event| event.what).collect();
         applied.outcome
