@@ -112,7 +112,7 @@ fn record(operation: &Operation, outcome: lockstep_model::orders::Outcome) {
     let restored = Cluster::restore("fuzz", &saved, Arc::new(Engine))
         .unwrap_or_else(|error| panic!("what was saved cannot be taken up: {error}"));
     assert!(saved == restored.snapshot(), "the same state has the same bytes");
-    assert!(!restored.diverged_from_snapshot());
+    assert!(restored.transition().is_none_or(|plan| !plan.is_outline()));
 }
 
 fn device_input(operation: &Operation, action: &str, metadata: Option<&Metadata>) {

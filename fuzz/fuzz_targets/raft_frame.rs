@@ -3,6 +3,7 @@
 #![no_main]
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use arbitrary::Arbitrary;
@@ -14,8 +15,11 @@ use lockstep_consensus::transport::frame::{
 };
 use lockstep_daemon::host::fabric::{FromController, ToController};
 use lockstep_fuzz::hostile::Hostile;
+use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Submission;
+use lockstep_model::cluster::store::Record;
 use lockstep_model::orders::{FromExecutor, ToExecutor};
+use lockstep_model::policy::Engine;
 
 #[derive(Debug, Arbitrary)]
 enum Input<'a> {
@@ -136,6 +140,10 @@ fn node(bytes: &[u8]) {
         )* };
     }
     same!(ToExecutor, FromExecutor, ToController, FromController);
+    // Whatever a record says, applying it ends without a panic.
+    if let Ok(record) = Record::decode(bytes) {
+        drop(Cluster::new("fuzz", 3, Arc::new(Engine)).commit(1, record, None));
+    }
     if let Ok(entry) = Submission::decode(bytes) {
         assert_eq!(Submission::decode(&entry.encode()).expect("we wrote it"), entry);
     }

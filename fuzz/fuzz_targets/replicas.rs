@@ -1,18 +1,20 @@
-//! One log, two replicas, one of which starts again from a snapshot wherever the input
-//! wants it: at each index both have the same state, the same plan, and said the same. At the end, one gets a
-//! new configuration whole and the other as a patch, with the same effect.
+//! A leader and a follower, which starts again from a snapshot wherever the input wants it: at each index, both and the
+//! leader's draft have the same state and plan. At the end, one gets a new configuration whole and the other as a patch,
+//! with the same effect.
 #![no_main]
 
 use std::sync::Arc;
 
 use arbitrary::Arbitrary;
 use libfuzzer_sys::fuzz_target;
+use lockstep_engine::parse::Matches;
 use lockstep_fuzz::checks::written_and_read;
 use lockstep_fuzz::commands::AnyCommand;
 use lockstep_fuzz::draft::{self, Draft, Edit};
 use lockstep_fuzz::few;
 use lockstep_model::cluster::command::{Command, Submission, VERSION};
 use lockstep_model::cluster::snapshot::compress;
+use lockstep_model::cluster::store::{Entry, Record};
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::policy::Engine;
 
@@ -38,6 +40,10 @@ fuzz_target!(|story: Story| {
     let mut replicas =
         [(), ()].map(|()| Cluster::new("fuzz", 3, Arc::new(Engine)).founded_at(VERSION));
     let (mut at, mut index) = (1_700_000_000, 1);
+    let (mut draft, mut matches) = (replicas[0].draft(), Matches::default());
+    let mut apply = |replicas: &mut [Cluster; 2], index, at, command| {
+        commit(replicas, (&mut draft, &mut matches), index, Submission::new(at, command));
+    };
     let cib = story.first.document().to_xml().into_bytes();
     apply(&mut replicas, index, at, Command::ReplaceConfig { expected: None, cib });
     for step in &story.steps {
@@ -52,6 +58,7 @@ fuzz_target!(|story: Story| {
     restart(&mut replicas[1], story.compressed);
     let [one, other] = &replicas;
     assert_eq!(one.snapshot(), other.snapshot(), "two states");
+    assert_eq!(one.snapshot(), draft.snapshot(), "an entry has lacked a change");
     replace_and_patch(replicas, &story.last, at);
 });
 
@@ -72,16 +79,21 @@ fn replace_and_patch([one, other]: [Cluster; 2], edits: &[Edit], at: i64) {
     assert_eq!(replaced, patched);
 }
 
-fn apply(replicas: &mut [Cluster; 2], index: u64, at: i64, command: Command) {
-    let entry = Submission::new(at, command);
-    let entry = Submission::decode(&entry.encode()).expect("we wrote it");
-    let [one, other] = replicas.each_mut().map(|replica| replica.apply(index, entry.clone()));
-    assert_eq!(one.outcome, other.outcome, "{entry:?}");
-    assert_eq!(format!("{:?}", one.events), format!("{:?}", other.events), "{entry:?}");
-    let [one, other] = replicas;
-    let digests = [&*one, &*other].map(|replica| replica.transition().map(|t| t.digest));
-    assert_eq!(digests[0], digests[1], "two plans after {entry:?}");
-    assert!(!other.diverged_from_snapshot(), "another plan than before the restart");
+fn commit(
+    [leader, follower]: &mut [Cluster; 2],
+    (draft, matches): (&mut Cluster, &mut Matches),
+    index: u64,
+    submission: Submission,
+) {
+    let mut entry = Entry::default();
+    entry.decide(draft, Submission::decode(&submission.encode()).expect("we wrote it"));
+    for record in entry.seal(leader, draft, matches) {
+        let sent = Record::decode(&record.encode()).expect("we wrote it");
+        leader.commit(index, record, Some(draft)).expect("it fits");
+        follower.commit(index, sent, None).expect("it fits");
+    }
+    let digests = [&*leader, &*follower].map(|replica| replica.transition().map(|t| t.digest));
+    assert_eq!(digests[0], digests[1], "two plans after {submission:?}");
 }
 
 /// Replaces a replica by one that is restored from its snapshot, as when a controller starts again

@@ -115,15 +115,6 @@ pub enum AnyCommand {
     Release {
         name: Name,
     },
-    Sign {
-        back: u8,
-        user: String,
-        node: Name,
-    },
-    Annotate {
-        back: u8,
-        message: String,
-    },
     Rename {
         old: Name,
         new: Name,
@@ -197,8 +188,6 @@ const _: fn(&Command) = |command| match command {
     | Command::HoldAttribute { .. }
     | Command::ReleaseAttribute { .. }
     | Command::Fail { .. }
-    | Command::Sign { .. }
-    | Command::Annotate { .. }
     | Command::Rename { .. }
     | Command::PatchConfig { .. }
     | Command::Disable { .. }
@@ -357,6 +346,7 @@ impl AnyCommand {
                     transition: state.planned(),
                     controller: (controller % 4).into(),
                     incarnation: (*incarnation).into(),
+                    build: (incarnation % 2).into(),
                     digest,
                 }
             }
@@ -429,15 +419,6 @@ impl AnyCommand {
                 delay_ms: delay_ms.map(u64::from),
             },
             AnyCommand::Release { name } => Command::ReleaseAttribute { name: name.text() },
-            AnyCommand::Sign { back, user, node } => Command::Sign {
-                index: state.index().saturating_sub((back % 8).into()),
-                user: user.clone(),
-                node: node.text(),
-            },
-            AnyCommand::Annotate { back, message } => Command::Annotate {
-                index: state.index().saturating_sub((back % 8).into()),
-                message: message.clone(),
-            },
             AnyCommand::Rename { old, new } => {
                 let names = [(old.text(), new.text())].into();
                 let tried = state.check_rename(&names).unwrap_or_default();

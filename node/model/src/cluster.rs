@@ -1,11 +1,11 @@
-//! The replicated state machine.
+//! The replicated state, and the steps by which a leader changes it.
 //!
-//! [`Cluster::apply`] takes one committed [`command::Command`] after another, and produces the same state on
-//! every controller, because the result depends only on the state and the entry. What only the
-//! leader knows (connections, orders under way) is in [`crate::controller`].
+//! [`Cluster::apply`] decides about one [`command::Command`]. Only a leader calls it, on a draft. The log has the
+//! [changes](store), which [`Cluster::commit`] applies on every controller. What only the leader knows, such as
+//! connections and timers, is in [`crate::controller`].
 //!
 //! Six parts own most of that state, and each only uses those before it: [`Cib`], [`Plans`], [`Nodes`], [`Migrations`],
-//! [`Fencing`] and [`Claims`]. [`occupancy`] reads from them what may run on a node. The [`steps`] of an entry change
+//! [`Fencing`] and [`Claims`]. [`occupancy`] reads from them what may run on a node. The [`steps`] of a command change
 //! several parts at once.
 
 pub mod changelog;
@@ -22,6 +22,7 @@ pub mod life;
 pub mod migrations;
 pub mod nodes;
 mod occupancy;
+pub mod panics;
 pub mod plans;
 pub mod queries;
 mod refusal;
@@ -47,16 +48,18 @@ use bincode::{Decode, Encode};
 use self::changelog::{Changelog, Messages};
 use self::cib::Cib;
 use self::claims::Claims;
-use self::command::{ControllerId, Submission};
+use self::command::{Command, ControllerId, Submission};
 use self::event::Event;
 use self::fencing::Fencing;
 use self::migrations::Migrations;
 use self::nodes::Nodes;
+use self::panics::Panics;
 use self::plans::Plans;
 use self::plans::policy::{Digest, Policy};
 use self::plans::transition::Transition;
 use self::rollout::Rollout;
 use self::rotation::Rotation;
+use self::store::Cursor;
 use self::tickets::Holders;
 use self::versions::Versions;
 
@@ -87,8 +90,9 @@ pub struct Applied {
 pub struct Cluster {
     name: String,
     voters: usize,
-    /// The log index of the latest entry.
+    /// The log index of the latest record.
     index: u64,
+    cursor: Cursor,
     leadership: Option<Leadership>,
     versions: Versions,
     pub(crate) cib: Cib,
@@ -102,6 +106,7 @@ pub struct Cluster {
     rollout: Rollout,
     rotation: Rotation,
     ticket_holders: Holders,
+    panics: Panics,
 }
 
 impl Cluster {
@@ -111,6 +116,7 @@ impl Cluster {
             name: name.to_owned(),
             voters,
             index: 0,
+            cursor: Cursor::default(),
             leadership: None,
             cib: Cib::new(uuid_of(name), policy),
             versions: Versions::default(),
@@ -124,6 +130,7 @@ impl Cluster {
             rollout: Rollout::default(),
             rotation: Rotation::default(),
             ticket_holders: Holders::new(),
+            panics: Panics::new(),
         }
     }
 
@@ -134,30 +141,28 @@ impl Cluster {
         self
     }
 
-    /// Sets the voters from the entry at `index` on. That entry is not a command, but it counts as
-    /// part of the state: states at one index are equal, whatever the kind of entry.
-    pub fn set_voters(&mut self, index: u64, voters: BTreeSet<ControllerId>) -> Option<Event> {
+    /// Sets the voters from `index` on. The group says so, and no leader.
+    pub fn set_voters(&mut self, index: u64, voters: BTreeSet<ControllerId>) {
         self.index = index;
         self.voters = voters.len();
-        let what = self.rise(|versions| versions.set_voters(voters))?;
-        let at = self.cib.time;
-        Some(Event { index, at, what })
+        self.versions.set_voters(voters);
     }
 
-    /// Gives a shadow the index of its original.
-    pub fn follow_index(&mut self, original: &Self) {
-        self.index = original.index;
-    }
-
-    /// Applies the next entry of the log.
-    pub fn apply(&mut self, index: u64, entry: Submission) -> Applied {
+    /// Decides about a command whose entry has this index.
+    pub fn apply(&mut self, index: u64, submission: Submission) -> Applied {
+        let Submission { at, signature, command, .. } = submission;
         self.index = index;
         let mut happened = Vec::new();
-        let outcome = self.take_entry(entry, &mut happened);
+        // A rolling restart changes something without an event.
+        let is_silent = matches!(command, Command::Rollout { .. });
+        let outcome = self.take_command(at, command, &mut happened);
         self.complete_removals(&mut happened);
         self.claim_due_actions(&mut happened);
         self.note_watchdogs();
         self.compact_cib_if_due();
+        if outcome.is_ok() && (is_silent || !happened.is_empty()) {
+            self.sign(signature, &mut happened);
+        }
         let event = |what| Event { index, at: self.cib.time, what };
         Applied { outcome, events: happened.into_iter().map(event).collect() }
     }

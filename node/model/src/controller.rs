@@ -1,14 +1,15 @@
 //! The controller: a state machine without I/O.
 //!
-//! [`Controller::step`] takes an input with the time, and returns effects. Every controller applies the log and reports
-//! the digests of the graphs that it computed. The leader also
+//! [`Controller::step`] takes an input with the time, and returns effects. Every controller applies the log, reports the
+//! digests of the graphs that it computed, and passes commands on to the leader. The leader also
 //!
 //! - announces itself to every executor, and learns which orders are under way there;
-//! - proposes what it observes: nodes that come and go, results, actions without a result;
+//! - decides about commands, and about what it observes: nodes that come and go, results, actions without a result.
+//!   It does so [on a draft](drafting), and proposes the changes;
 //! - dispatches ready actions with its term. The graph and its progress are replicated, so a new leader sends all ready
 //!   and unconfirmed actions of the *same* graph again, and executors answer with the results of those that they have
 //!   already done;
-//! - proposes the next plan when one is due. That plan takes the actions along that are still under way.
+//! - makes the next plan when one is due. That plan takes the actions along that are still under way.
 
 mod absence;
 mod announcements;
@@ -21,6 +22,7 @@ mod delays;
 mod departure;
 mod disk_guard;
 mod dispatch;
+mod drafting;
 mod ending_executors;
 #[cfg(test)]
 mod engine_tests;
@@ -42,6 +44,7 @@ mod repeats;
 mod round;
 pub mod self_fencing;
 mod sign_offs;
+mod submissions;
 mod suspension;
 mod take_over;
 pub mod testing;
@@ -55,10 +58,12 @@ use std::sync::Arc;
 
 use lockstep_base::moment::Moment;
 
-use crate::cluster::command::{Command, ControllerId, EntryError, RequestId, Submission, VERSION};
-use crate::cluster::event::Event;
+use crate::cluster::command::{Command, ControllerId, RequestId, Submission, VERSION};
+use crate::cluster::event::{Event, What};
+use crate::cluster::fencing::news::FencingNews;
 use crate::cluster::plans::policy::Policy;
 use crate::cluster::snapshot::SnapshotError;
+use crate::cluster::store::{Committed, Outcome, Record, StoreError};
 use crate::cluster::{self, Cluster, status};
 use crate::executor::tenancy::{Host, Tenancy};
 use crate::orders::tenure::{End, Tenant, Tenure};
@@ -67,6 +72,7 @@ use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
+use drafting::Drafting;
 use ending_executors::Restarts;
 use fencing::last_vote::Postponed;
 use fencing::late_effects::LateEffects;
@@ -85,6 +91,7 @@ pub use departure::EXECUTOR_ENDS_MS;
 pub use departure::{Awaited, Departure};
 pub use disk_guard::{DiskAct, DiskGuard, Promise};
 pub use dispatch::Wait;
+pub use drafting::Interceptor;
 pub use fencing::halves;
 pub use guard::{Guard, GuardAct};
 pub use hold_ups::HoldUp;
@@ -112,6 +119,8 @@ pub struct Settings {
     pub id: ControllerId,
     /// The id of this process, which changes with each start.
     pub incarnation: u64,
+    /// The id of its program. Only controllers with the same one have to compute the same graphs.
+    pub build: u64,
     /// Number of voters, until [`Input::Members`] changes it.
     pub voters: usize,
     /// Time after which a disconnected executor counts as lost, in milliseconds.
@@ -149,10 +158,10 @@ pub enum Input {
     },
     /// Whether there is a quorum, as far as this controller can tell: whether a leader is known.
     Quorum { has: bool },
-    /// The next entry of the log.
+    /// The next record of the log.
     Committed {
         index: u64,
-        /// The encoded entry.
+        /// The encoded record.
         data: Vec<u8>,
     },
     /// The voters change from this entry of the log on.
@@ -177,8 +186,14 @@ pub enum Input {
     Capacity { node: String, capacity: Capacity },
     /// An executor's connection ended.
     Closed(ConnectionId),
-    /// A proposal was not added to the log.
-    NotProposed(Command),
+    /// The latest record may not have been added to the log.
+    NotProposed,
+    /// A client or the shell of this controller has a command for the leader.
+    Submit(Box<Submission>),
+    /// Another controller has passed a command on.
+    Forwarded(Box<Submission>),
+    /// The shell has applied everything that a plan must respect. See [`Controller::without_plans`].
+    ReleasePlans,
     /// The group's answer to [`Effect::PrepareTakeOver`], or its refusal of [`Effect::TakeOver`].
     TakeOver(TakeOverAnswer),
     /// An operator's confirmation while there is no quorum.
@@ -206,8 +221,10 @@ pub enum Input {
 /// What the shell has to do.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Propose this entry, through the leader if necessary.
-    Propose(Submission),
+    /// Add this record to the log of the own group, or answer with [`Input::NotProposed`].
+    Propose(Record),
+    /// Pass this on to the leader.
+    Forward(Box<Submission>),
     /// Send a message to an executor.
     Tell { connection: ConnectionId, message: ToExecutor },
     /// Whether this controller may lead.
@@ -250,7 +267,11 @@ pub enum Effect {
     },
     /// This controller does not continue without the others for now.
     NotTakenOver { reason: String },
-    /// A proposal was applied.
+    /// A request will never take effect, and may be submitted again.
+    Declined { request: RequestId, why: &'static str },
+    /// The leader has given an order that the ledger does not allow.
+    BeyondLimit { order: OrderKey },
+    /// The decision about a request is committed.
     Answered {
         request: RequestId,
         /// The index of its entry in the log.
@@ -274,7 +295,7 @@ pub enum Effect {
 pub enum ControllerError {
     /// An entry of the log cannot be applied.
     #[error(transparent)]
-    Entry(#[from] EntryError),
+    Entry(#[from] StoreError),
     /// A snapshot cannot be restored.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
@@ -309,6 +330,7 @@ impl Peer {
 pub struct Controller {
     settings: Settings,
     policy: Arc<dyn Policy>,
+    /// The committed state. While the leader [decides](drafting), its draft stands here instead.
     cluster: Cluster,
     /// Time of its first step.
     started_ms: Option<u64>,
@@ -317,6 +339,11 @@ pub struct Controller {
     clock: Moment,
     term: u64,
     leading: Option<Leading>,
+    drafting: Option<Drafting>,
+    interceptor: Option<Interceptor>,
+    may_plan: bool,
+    /// The requests of this controller that have no answer, each with the term in which it was sent.
+    requests: BTreeMap<RequestId, u64>,
     /// Connected executors, by node.
     peers: BTreeMap<String, Peer>,
     nodes_by_connection: BTreeMap<ConnectionId, String>,
@@ -381,6 +408,10 @@ impl Controller {
             clock: Moment::default(),
             term: 0,
             leading: None,
+            drafting: None,
+            interceptor: None,
+            may_plan: true,
+            requests: BTreeMap::new(),
             peers: BTreeMap::new(),
             nodes_by_connection: BTreeMap::new(),
             capacities: limits::Capacities::default(),
@@ -452,14 +483,16 @@ impl Controller {
         self
     }
 
-    /// The replicated state.
-    pub fn cluster(&self) -> &Cluster {
-        &self.cluster
+    /// Keeps it from making plans until [`Input::ReleasePlans`].
+    #[must_use]
+    pub fn without_plans(mut self) -> Self {
+        self.may_plan = false;
+        self
     }
 
-    /// The same, for a shadow that takes its changes.
-    pub fn cluster_mut(&mut self) -> &mut Cluster {
-        &mut self.cluster
+    /// The replicated state, as far as it is committed.
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
     }
 
     /// Whether it leads, and has applied everything committed earlier.
@@ -514,10 +547,12 @@ impl Controller {
                 }
                 self.quorum(now, has, &mut out);
             }
-            Input::Committed { index, data } => cause = self.apply(now, index, &data, &mut out)?,
+            Input::Committed { index, data } => cause = self.commit(now, index, &data, &mut out)?,
             Input::Members { index, voters } => {
-                let event = self.cluster.set_voters(index, voters);
-                out.extend(event.map(Effect::Event));
+                if let Some(draft) = self.drafting.as_mut().and_then(Drafting::draft) {
+                    draft.set_voters(index, voters.clone());
+                }
+                self.cluster.set_voters(index, voters);
                 if let Some(leading) = &mut self.leading {
                     leading.announced.clear();
                 }
@@ -526,6 +561,9 @@ impl Controller {
             Input::Restore { data } => {
                 let name = &self.settings.cluster;
                 self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;
+                // Only another leader sends a snapshot, which may have the answers.
+                self.requests.clear();
+                self.step_down_if_drafting(&mut out);
             }
             Input::Joined { connection, executor } => {
                 self.joined(now, Peer { connection, executor }, &mut out);
@@ -536,17 +574,23 @@ impl Controller {
             }
             Input::Heard { connection, message } => {
                 if let FromExecutor::Report(_) = message {
-                    cause = Cause::Report;
+                    cause = Cause::Nothing;
                 }
                 self.heard(now, connection, message, &mut out);
             }
-            Input::NotProposed(command) => {
-                if let Some(leading) = &mut self.leading {
-                    leading.not_proposed(&command, now.monotonic_ms);
-                }
-                // Wait for the next tick: whatever refused it needs time.
+            Input::NotProposed => {
+                self.not_proposed(now, &mut out);
                 return Ok(out);
             }
+            Input::Submit(submission) => {
+                cause = Cause::Nothing;
+                out.push(Effect::Forward(submission));
+            }
+            Input::Forwarded(submission) => {
+                cause = Cause::Nothing;
+                out.extend(self.enqueue(*submission));
+            }
+            Input::ReleasePlans => self.may_plan = true,
             Input::TakeOver(answer) => self.hear_of_take_over(now, answer, &mut out),
             Input::ByHand(said) => self.hear_operator(now, said),
             Input::TenureEnded(end) => self.own_tenure_ended(now, end),
@@ -588,8 +632,9 @@ impl Controller {
         self.report_digest(now, out);
         self.announce_version(now, out);
         self.propose_sign_offs(now, out);
-        self.lead(now, cause, out);
         self.act_without_quorum(now, out);
+        self.route_submissions(out);
+        self.draft_next_entry(now, cause, out);
     }
 
     /// Records which controllers answer, and acts on the machines that do not.
@@ -602,61 +647,84 @@ impl Controller {
     fn take_role(&mut self, now: Moment, leads: bool, term: u64, out: &mut Vec<Effect>) {
         let led = self.leading.is_some() && self.term == term;
         self.term = term;
-        if !leads {
-            self.leading = None;
-        } else if !led {
-            self.leading = Some(Leading::new(now.monotonic_ms));
-            for peer in self.peers.values() {
-                out.push(tell(peer.connection, ToExecutor::Lead { term }));
-            }
+        if !leads || !led {
+            self.step_down(out);
+        }
+        if leads && !led {
+            self.begin_to_lead(now, out);
+            self.drafting = Some(Drafting::begin(term, out));
             self.propose_switched_off(now, out);
+            out.push(submit(now, Command::Lead { controller: self.settings.id, term }));
         }
     }
 
-    fn apply(
+    /// Starts a leader's work from nothing but the log. Executors answer with their orders and reports.
+    fn begin_to_lead(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        self.leading = Some(Leading::new(now.monotonic_ms));
+        for peer in self.peers.values() {
+            out.push(tell(peer.connection, ToExecutor::Lead { term: self.term }));
+        }
+    }
+
+    /// Applies the next record of the log.
+    fn commit(
         &mut self,
         now: Moment,
         index: u64,
         data: &[u8],
         out: &mut Vec<Effect>,
-    ) -> Result<Cause, ControllerError> {
-        let entry = Submission::decode(data)?;
-        let (at, request) = (entry.at, entry.request);
-        let command = entry.command.clone();
-        let planned = self.cluster.planned();
-        let applied = self.cluster.apply(index, entry);
-        let accepted = applied.outcome.is_ok();
-        if request.is_some_and(|request| self.soundings.applied(request, &self.settings)) {
-            self.version_reported_ms = None;
+    ) -> Result<Cause, StoreError> {
+        let record = Record::decode(data)?;
+        let is_own = self.drafting.is_some() && record.term() == self.term;
+        let draft = self.drafting.as_mut().filter(|_| is_own).and_then(Drafting::draft);
+        match self.cluster.commit(index, record, draft)? {
+            Committed::Void => return Ok(Cause::Nothing),
+            Committed::Lead { term } => self.decline_requests_before(term, out),
+            Committed::Piece => {}
+            Committed::Entry(outcome) => self.follow_entry(now, index, outcome, is_own, out),
         }
-        self.followed.applied(&command);
-        self.late_effects.applied(&command, at, &self.cluster, now);
-        self.retries.applied(&command, &self.cluster, now.monotonic_ms);
+        if is_own {
+            self.own_record_is_committed(now, out);
+        } else {
+            self.step_down_if_drafting(out);
+        }
+        Ok(Cause::Nothing)
+    }
+
+    fn follow_entry(
+        &mut self,
+        now: Moment,
+        index: u64,
+        Outcome { events, answers, fencing_news, beyond_limit }: Outcome,
+        is_own: bool,
+        out: &mut Vec<Effect>,
+    ) {
+        // A leader has heard them as it decided.
+        if !is_own {
+            self.follow_fencings(now, &fencing_news);
+        }
         self.postponed.forget_ended(&self.cluster);
-        self.own.applied(&command, &self.settings);
-        if let Some(leading) = &mut self.leading {
-            leading.repeats.applied(&command, &applied.events, &self.cluster, now.monotonic_ms);
-            leading.recoveries.applied(&applied.events, &self.cluster, now.monotonic_ms);
-        }
-        out.extend(applied.events.into_iter().map(Effect::Event));
-        if let Some(request) = request {
-            out.push(Effect::Answered { request, index, outcome: applied.outcome });
-        }
-        if self.cluster.planned() != planned {
-            self.digest_reported_ms = None;
-        }
-        let mut cause = Cause::Other;
-        if let Some(leading) = &mut self.leading {
-            let now_ms = now.monotonic_ms;
-            leading.applied(&command, self.settings.id, self.term, now_ms);
-            if let Command::Report { node, report, .. } = &command {
-                if accepted && !self.cluster.is_other_order(node, report) {
-                    cause = leading.ended(report);
-                }
-                self.acknowledge(node, out);
+        for Event { what, .. } in &events {
+            self.followed.follow(what);
+            self.own.follow(what, &self.cluster, &self.settings);
+            if let What::Planned { .. } = what {
+                self.digest_reported_ms = None;
             }
         }
-        Ok(cause)
+        out.extend(events.into_iter().map(Effect::Event));
+        out.extend(beyond_limit.into_iter().map(|order| Effect::BeyondLimit { order }));
+        for (request, outcome) in answers {
+            self.requests.remove(&request);
+            if self.soundings.applied(request, &self.settings) {
+                self.version_reported_ms = None;
+            }
+            out.push(Effect::Answered { request, index, outcome });
+        }
+    }
+
+    fn follow_fencings(&mut self, now: Moment, news: &[FencingNews]) {
+        self.late_effects.follow(news, &self.cluster, now);
+        self.retries.follow(news, &self.cluster, now.monotonic_ms);
     }
 
     /// Time for messages to and from an executor, in milliseconds: the option `cluster-delay`.
@@ -681,7 +749,7 @@ impl Controller {
         let diverged = self.cluster.agreement().diverged().get(&self.settings.id);
         // An earlier process of this controller may have diverged; the present one has to report
         // its own digests first.
-        let eligible = diverged.is_none() && !self.cluster.diverged_from_snapshot();
+        let eligible = diverged.is_none();
         if eligible != self.eligible {
             self.eligible = eligible;
             out.push(Effect::Eligible(eligible));
@@ -693,7 +761,7 @@ impl Controller {
         let Some(transition) = self.cluster.transition() else {
             return;
         };
-        let Settings { id, incarnation, .. } = self.settings;
+        let Settings { id, incarnation, build, .. } = self.settings;
         let number = transition.number;
         if self.cluster.agreement().has_reported(number, id, incarnation) {
             return;
@@ -702,8 +770,9 @@ impl Controller {
             return;
         }
         let digest = transition.digest;
-        let command = Command::Digest { transition: number, controller: id, incarnation, digest };
-        out.push(propose(now, command));
+        let command =
+            Command::Digest { transition: number, controller: id, incarnation, build, digest };
+        out.push(submit(now, command));
     }
 }
 
@@ -720,6 +789,7 @@ fn tell(connection: ConnectionId, message: ToExecutor) -> Effect {
     Effect::Tell { connection, message }
 }
 
-fn propose(now: Moment, command: Command) -> Effect {
-    Effect::Propose(Submission::new(now.at, command))
+/// Has the leader decide about a command, whether that is this controller or another one.
+fn submit(now: Moment, command: Command) -> Effect {
+    Effect::Forward(Box::new(Submission::new(now.at, command)))
 }

@@ -29,7 +29,6 @@ mod progress;
 mod returned;
 mod services;
 mod settled;
-pub(crate) mod shadow;
 mod status;
 mod time;
 mod waits;
@@ -84,7 +83,11 @@ impl Checks {
     }
 
     /// Forgets what came after this entry and this plan, because an operator gives that up. Returns those entries.
-    pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<bytes::Bytes> {
+    pub(super) fn give_up_after(
+        &mut self,
+        index: u64,
+        plan: u64,
+    ) -> Vec<lockstep_model::cluster::command::Submission> {
         self.commands.give_up_after(index);
         self.answers = None;
         self.lives.give_up_after(index);

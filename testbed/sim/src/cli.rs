@@ -85,6 +85,9 @@ pub struct Args {
     /// Let machines lack the software of services, while an operator excludes them, deletes resources and cleans up
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "hostile", "advice", "manifests", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
     lacking: bool,
+    /// Give every other machine a program that plans differently, and let some decisions panic
+    #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "hostile", "lacking", "advice", "manifests", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "with_and_without", "configurations"])]
+    builds: bool,
     /// Play each seed with the improvements that act by themselves, and without: they must do no harm
     #[arg(long, conflicts_with_all = ["mixed", "worn", "grey", "previews", "halves", "watchdogs", "disks", "aimed", "harmless", "huge", "founding", "until", "cib", "from", "select", "shrink", "script", "compare", "plant", "plants"])]
     with_and_without: bool,
@@ -218,6 +221,9 @@ impl Args {
         }
         if self.hostile {
             return Mode::Hostile;
+        }
+        if self.builds {
+            return Mode::Builds;
         }
         if self.lacking {
             return Mode::Lacking;

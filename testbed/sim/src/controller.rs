@@ -14,7 +14,7 @@ use lockstep_consensus::group::{Group, GroupConfig, Persist};
 use lockstep_consensus::log::{Identity, LogStore, StoreError};
 use lockstep_consensus::types::RoleChange;
 use lockstep_daemon::host::executor::tenancy::Tenancy;
-use lockstep_model::cluster::command::Submission;
+use lockstep_model::cluster::command::RequestId;
 use lockstep_model::controller::health::Measured;
 use lockstep_model::controller::{Controller, Input, Settings};
 
@@ -37,18 +37,16 @@ pub(super) const JOIN_WAIT_MS: u64 = 4_000;
 
 /// The one who waits for the result of a proposal to the group.
 enum Open {
-    /// This controller, for an entry of its own.
-    Own(Box<Submission>),
-    /// Another controller, on its connection, with the number that it gave the proposal.
-    Other(LinkId, u64),
+    /// This controller, for a record of its own.
+    Own,
     /// This controller, which wants to take over without the others.
     TakeOver,
 }
 
-/// A proposal that another controller was asked to make.
+/// A request that was passed on to the leader.
 struct PassedOn {
     to: MachineId,
-    entry: Submission,
+    request: RequestId,
     until_us: u64,
 }
 
@@ -71,6 +69,8 @@ pub(super) struct ControllerProcess {
     pub(super) leader_since: u64,
     open: BTreeMap<u64, Open>,
     passed_on: BTreeMap<u64, PassedOn>,
+    /// The requests of other controllers, each with its connection and its number there.
+    forwarded: BTreeMap<RequestId, (LinkId, u64)>,
     /// Connections on which proposals are passed on.
     pub(super) lines: BTreeMap<MachineId, LinkId>,
     /// What the core has been told about its machine.
@@ -147,6 +147,7 @@ impl World {
             cluster: CLUSTER.into(),
             id,
             incarnation,
+            build: self.build_of(machine),
             voters: self.scenario.voters,
             node_lost_ms: self.scenario.node_lost_ms,
             join_wait_ms: JOIN_WAIT_MS,
@@ -157,9 +158,12 @@ impl World {
             Some(engine) => Box::new(super::policy::Sharing::new(engine, self.plans.clone())),
             None => super::policy::of(self.bug, machine, &clock, self.plans.clone()),
         };
-        let policy = self.with_switches(policy);
+        let policy = self.of_build(machine, self.with_switches(policy));
         let name = &self.machines[machine].name;
-        let core = Controller::new(settings, policy.into());
+        let core =
+            Controller::new(settings, policy.into()).intercepted_by(self.interceptor(machine));
+        let core =
+            if self.machines[machine].has_restored_file { core.without_plans() } else { core };
         let is_witness = self.is_witness(machine);
         let core = if is_witness {
             core.on_machine(name)
@@ -183,6 +187,7 @@ impl World {
             leader_since: self.now,
             open: BTreeMap::new(),
             passed_on: BTreeMap::new(),
+            forwarded: BTreeMap::new(),
             lines: BTreeMap::new(),
             measured: Vec::new(),
             snapshot_at: 0,

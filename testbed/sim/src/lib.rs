@@ -18,6 +18,7 @@ mod agents;
 mod ambushes;
 mod broken_agents;
 mod bugs;
+mod builds;
 pub mod campaign;
 mod cases;
 mod check;
@@ -148,6 +149,7 @@ impl Simulation {
             Mode::Worn => damage::worn_world(self, setup, choices),
             Mode::Grey => grey::world(self, setup, choices),
             Mode::Hostile => hostile::world(self, setup, choices),
+            Mode::Builds => builds::world(self, setup, choices),
             Mode::Lacking => lacking::world(self, setup, choices),
             _ => World::new(self, setup, choices),
         };

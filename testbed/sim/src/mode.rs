@@ -27,6 +27,8 @@ pub enum Mode {
     Hostile,
     /// A cluster whose machines lack the software of some services, and whose operator cleans up.
     Lacking,
+    /// A cluster of two programs that decide differently.
+    Builds,
 }
 
 /// The independent choices for a simulated cluster.
@@ -93,7 +95,7 @@ impl Mode {
             Self::Founding => None,
             Self::Previews | Self::Manifests => Some(Setup::default()),
             Self::Worn => Some(Setup::worn(seed)),
-            Self::Grey | Self::Hostile | Self::Advice => Some(Setup::harmful(seed)),
+            Self::Grey | Self::Hostile | Self::Advice | Self::Builds => Some(Setup::harmful(seed)),
             Self::Lacking => Some(Setup { operator: Operator::Everyday, ..Setup::harmful(seed) }),
         }
     }
@@ -127,6 +129,7 @@ impl Mode {
             Self::Grey => return " --grey".to_owned(),
             Self::Hostile => return " --hostile".to_owned(),
             Self::Lacking => return " --lacking".to_owned(),
+            Self::Builds => return " --builds".to_owned(),
         };
         let size = match size {
             Size::Odd => "",

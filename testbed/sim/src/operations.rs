@@ -332,16 +332,16 @@ impl World {
     }
 
     /// The requests in these entries need not be in the log any more.
-    pub(super) fn give_up_promises(&mut self, lost: Vec<bytes::Bytes>) {
-        for request in lost.into_iter().filter_map(|data| Submission::decode(&data).ok()?.request) {
+    pub(super) fn give_up_promises(&mut self, lost: Vec<Submission>) {
+        for request in lost.into_iter().filter_map(|it| it.request) {
             self.client.acknowledged.remove(&request);
         }
     }
 
     /// Checks that acknowledged requests are in the log and refused ones are not.
     pub(super) fn check_promises(&mut self) {
-        let decode = |data: &bytes::Bytes| Submission::decode(data).ok()?.request;
-        let logged: BTreeSet<RequestId> = self.checks.log.entries().filter_map(decode).collect();
+        let logged =
+            BTreeSet::from_iter(self.checks.log.decided_after(0).filter_map(|it| it.request));
         let lost = self.client.acknowledged.difference(&logged).next();
         if let Some(lost) = lost {
             let what = format!("{lost:?} was acknowledged and is in no log");

@@ -7,7 +7,7 @@
 //! Nothing but the terms that executors heard of tells that it must not.
 
 use lockstep_consensus::random::Random;
-use lockstep_model::cluster::command::{Command, Submission};
+use lockstep_model::cluster::command::Command;
 
 use super::script::{Choices, Source};
 use super::world::{Event, MachineId, Part, Process, World, note};
@@ -63,13 +63,14 @@ impl World {
     }
 
     /// An entry is about to reach a controller's core.
-    pub(super) fn overtake_if_due(&mut self, machine: MachineId, entry: &[u8]) {
+    pub(super) fn overtake_if_due(&mut self, machine: MachineId, index: u64) {
+        let gives_orders = self.checks.log.commands(index).any(gives_orders);
         let leads = self.is_trouble() && self.leader() == Some(machine);
         let process = self.process(machine, Part::Controller);
         let Some(overtaking) = &mut self.overtaking else {
             return;
         };
-        if !(overtaking.due && leads && gives_orders(entry)) {
+        if !(overtaking.due && leads && gives_orders) {
             return;
         }
         overtaking.due = false;
@@ -96,8 +97,7 @@ impl World {
     }
 }
 
-/// Whether a leader that applies an entry has something to order by it.
-fn gives_orders(entry: &[u8]) -> bool {
-    let command = Submission::decode(entry).map(|entry| entry.command);
-    matches!(command, Ok(Command::Plan { .. } | Command::Overtake { .. } | Command::Report { .. }))
+/// Whether the entry with a command may have orders.
+fn gives_orders(command: &Command) -> bool {
+    command.is_plan() || matches!(command, Command::Report { .. })
 }

@@ -56,6 +56,7 @@ fn mode_without_flag(line: &str) -> Option<Mode> {
         Mode::Grey,
         Mode::Hostile,
         Mode::Lacking,
+        Mode::Builds,
     ]
     .into_iter()
     .find(|mode| mode.options().trim() == option)

@@ -202,7 +202,8 @@ impl World {
         let asked_ms = if self.bug == Some(Bug::IgnoreTrust) { 0 } else { asked_ms };
         for command in self.use_hardware(machine, |fencing, core| fencing.in_touch(core, asked_ms))
         {
-            self.propose(machine, Submission::new(at, command));
+            let submission = Box::new(Submission::new(at, command));
+            self.core_hears_soon(machine, lockstep_model::controller::Input::Submit(submission));
         }
     }
 

@@ -131,7 +131,7 @@ pub(super) struct World {
     pub(super) lacking: Lacking,
     /// Whether the entries that name the workers are lost. Only scripts ask for that, whose faults need exact times.
     pub(super) has_unnamed_workers: bool,
-    pub(super) shadows: super::check::shadow::Shadows,
+    pub(super) builds: Option<super::builds::Builds>,
     pub(super) next_number: u64,
     pub(super) runs: BTreeMap<RunNumber, AgentRun>,
     /// The log indexes and machines of the services that have left the cluster.
@@ -241,7 +241,7 @@ impl World {
             hostile: None,
             lacking: Lacking::default(),
             has_unnamed_workers,
-            shadows: Default::default(),
+            builds: None,
             next_number: 1,
             runs: BTreeMap::new(),
             releases: BTreeSet::new(),

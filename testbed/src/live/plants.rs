@@ -11,7 +11,6 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -19,7 +18,6 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::{Date, Timestamp};
 use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy};
-use lockstep_model::policy::Engine;
 use lockstep_node::cli;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -33,10 +31,6 @@ mod tests;
 
 /// The file with the name of the planted bug, as hosts see it.
 const PLANTED: &str = "/testbed/planted";
-/// The host whose controller skips entries.
-const SKIPS: &str = "n2";
-/// One in this many results is skipped.
-const SKIPS_EACH: u64 = 7;
 /// The clocks of two hosts differ by so much: certificates allow for less than an hour in all.
 const APART_MS: i64 = 15 * 60_000;
 /// The delay of syncs that were reported as done, for [`Bug::AckBeforeWrite`].
@@ -68,7 +62,6 @@ pub const PLANTS: &[Plant] = &[
     plant(Bug::TrustFencing, "load-fencing-fails", false),
     plant(Bug::StopWithoutControllers, "reattach", false),
     plant(Bug::UnstablePlan, "stop", false),
-    plant(Bug::SkipEntry, "stop", false),
 ];
 
 impl Plant {
@@ -146,9 +139,6 @@ fn name() -> String {
 
 /// The engine with the bug in it, for the controller of a host.
 fn policy_of(bug: Bug, host: &str) -> Arc<dyn Policy> {
-    if bug == Bug::SkipEntry && host == SKIPS {
-        return Arc::new(Forgetful::default());
-    }
     let number: usize = host.trim_start_matches('n').parse().unwrap_or(1);
     let date = SharedClock::default();
     Arc::new(OnHost {
@@ -177,28 +167,6 @@ impl Policy for OnHost {
 
     fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
         self.policy.record_fencing(cib, node, operation);
-    }
-}
-
-/// Takes in all results but one in a few.
-#[derive(Default)]
-struct Forgetful {
-    results: AtomicU64,
-}
-
-impl Policy for Forgetful {
-    fn plan(&self, cib: &Document, transition: u64, now: Timestamp) -> Result<Planned, String> {
-        Engine.plan(cib, transition, now)
-    }
-
-    fn record(&self, cib: &mut Document, action: &GraphAction, result: &ActionResult) {
-        if self.results.fetch_add(1, Ordering::Relaxed) % SKIPS_EACH != SKIPS_EACH - 1 {
-            Engine.record(cib, action, result);
-        }
-    }
-
-    fn record_fencing(&self, cib: &mut Document, node: &str, operation: &str) {
-        Engine.record_fencing(cib, node, operation);
     }
 }
 

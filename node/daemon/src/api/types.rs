@@ -74,6 +74,9 @@ pub struct Status {
     /// Controllers that have diverged, each with the evidence.
     #[schema(value_type = BTreeMap<String, String>)]
     pub diverged: BTreeMap<u64, String>,
+    /// The inputs of the last hour that the cluster has left out, because they meet a bug on each controller.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set_aside: Vec<String>,
     /// The latest fencings, oldest first.
     #[serde(default)]
     pub fencing: Vec<FencingText>,
@@ -469,8 +472,7 @@ pub struct SavedPlanText {
     pub utc_offset: i32,
     /// The reason for the plan.
     pub reason: String,
-    /// Digest of the graph as computed by the controller that answers; absent if the engine
-    /// refused the input.
+    /// Digest of the graph that was carried out; absent if the engine refused the input.
     pub digest: Option<String>,
     /// Size of the CIB in bytes.
     pub bytes: usize,
@@ -489,6 +491,23 @@ pub struct SavedPlanText {
     pub failed: usize,
     /// The progress of each, in the order of the graph; empty in a brief answer.
     pub progress: Vec<ProgressText>,
+    /// The orders that it has given; only in the answer about one plan.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub orders: Vec<OrderText>,
+}
+
+/// An order that a leader has given.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OrderText {
+    /// The number of its action in the plan.
+    pub action: u32,
+    pub key: String,
+    /// The node that the action is about.
+    pub node: Option<String>,
+    /// The node that had to carry it out.
+    pub executor: String,
+    /// `waiting` if it has no result.
+    pub progress: ProgressText,
 }
 
 /// Progress of a synapse, or its last progress before the next plan.

@@ -196,6 +196,7 @@ pub async fn run(
     path: PathBuf,
     executor: ExecutorProgram,
     policy: Arc<dyn Policy>,
+    version: &str,
     mut stop: watch::Receiver<u32>,
 ) -> Result<(), DaemonError> {
     let Some(me) = config.controller().cloned() else {
@@ -255,7 +256,7 @@ pub async fn run(
         clock,
         is_machine,
     };
-    let controller = controller(&config, me.id, incarnation, policy);
+    let controller = controller(&config, me.id, incarnation, version, policy);
     let (core, mut core_ended) = core::start(about, controller, group.clone(), group_events, past)
         .map_err(DaemonError::Thread)?;
     let forwarder = proposer::Forwarder::new(proposer::Dialling {
@@ -592,11 +593,19 @@ async fn tick(core: CoreHandle) {
 }
 
 /// The core of this controller. It looks after its own node without a quorum if it has an executor.
-fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy>) -> Controller {
+fn controller(
+    config: &Config,
+    id: u64,
+    incarnation: u64,
+    version: &str,
+    policy: Arc<dyn Policy>,
+) -> Controller {
+    let [a, b, c, d, e, f, g, h, ..] = lockstep_model::cluster::digest_of(version.as_bytes());
     let settings = Settings {
         cluster: config.cluster.clone(),
         id,
         incarnation,
+        build: u64::from_le_bytes([a, b, c, d, e, f, g, h]),
         // The log says it first of all.
         voters: 0,
         node_lost_ms: config.timers.node_lost_ms,
@@ -604,6 +613,7 @@ fn controller(config: &Config, id: u64, incarnation: u64, policy: Arc<dyn Policy
         patience_ms: config.timers.patience_ms,
     };
     let controller = Controller::new(settings, Arc::new(planning::Aside(policy)))
+        .without_plans()
         .on_host(crate::host::executor::boot::host(&config.executor_dir(), false));
     if !config.executor {
         return controller.on_machine(&config.node);

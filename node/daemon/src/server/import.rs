@@ -10,9 +10,9 @@ use lockstep_consensus::log::{self, Recovered};
 use lockstep_consensus::runtime::{Event, FatalError, Handle};
 use lockstep_consensus::types::{EntryKind, Members, Role, RoleChange};
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::command::Submission;
 use lockstep_model::cluster::import::{self, Import, ImportError, OldLog, Verdict};
 use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::store::Record;
 use tokio::sync::mpsc;
 
 use crate::host::config::Config;
@@ -136,7 +136,7 @@ pub(crate) fn stored_state(
     for (index, data) in commands(stored).take_while(|it| it.0 <= stored.hard_state.commit) {
         match import.commit(index, data)? {
             Verdict::Pass => {
-                drop(Submission::decode(data).map(|entry| cluster.apply(index, entry)))
+                drop(Record::decode(data).map(|record| cluster.commit(index, record, None)))
             }
             Verdict::Hold => {}
             Verdict::Imported(state) => cluster = Cluster::restore(name, &state, policy.clone())?,

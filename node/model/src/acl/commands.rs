@@ -58,8 +58,6 @@ impl Rights {
             | Command::Report { .. }
             | Command::Rollout { .. }
             | Command::Rotation { .. }
-            | Command::Sign { .. }
-            | Command::Annotate { .. }
             | Command::SwitchedOff { .. }
             | Command::Understands { .. } => Err(self.denied("do what only root may do")),
         }

@@ -10,7 +10,8 @@ use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::Cluster;
-use super::command::{Command, Epoch, Lifetime};
+use super::command::{Command, Epoch, Lifetime, Signature};
+use super::event::What;
 use crate::edit;
 use crate::edit::difference::{
     self, DRBD_CONSTRAINT, Difference, HoldChange, Objects, is_promotion_score,
@@ -207,6 +208,18 @@ impl Cluster {
         &self.messages
     }
 
+    /// Records who has asked for the present change, and why.
+    pub(super) fn sign(&mut self, Signature { author, message }: Signature, news: &mut Vec<What>) {
+        let index = self.index;
+        if let Some(message) = message {
+            self.annotate(index, message);
+        }
+        if let Some((user, node)) = author {
+            self.changelog.sign(index, &user, &node);
+            news.push(What::Signed { index, user, node });
+        }
+    }
+
     /// Also drops the messages of changes that are no longer recorded.
     pub(super) fn annotate(&mut self, index: u64, message: String) {
         self.messages.insert(index, message);
@@ -242,7 +255,7 @@ impl Cluster {
         }
     }
 
-    /// Gives the beginning of a rolling restart an entry, which its author then signs.
+    /// Gives the beginning of a rolling restart an entry, for its author.
     pub(super) fn record_rollout(&mut self) {
         self.add_change(self.epoch(), Arc::default());
     }

@@ -1,7 +1,7 @@
-//! The commands that change the replicated state.
+//! The commands on which a leader decides.
 //!
-//! Every change is one [`Submission`] of the Raft log: a [`Command`] with the time of its proposal. The
-//! state machine uses no other clock.
+//! Each comes as a [`Submission`], with its time. The steps use no other clock. The log has no commands, but
+//! [what they have changed](super::store).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use crate::orders::{OrderKey, Outcome, Report};
 #[cfg(test)]
 mod tests;
 
-/// The format of entries and snapshots, which users know as the highest [level](super::versions) of this program. A
+/// The format of entries, submissions and snapshots, which users know as the highest [level](super::versions) of this program. A
 /// controller that reads a higher one stops, rather than skip what the others carry out.
 pub const VERSION: u16 = 8;
 
@@ -102,6 +102,8 @@ pub enum Command {
         controller: ControllerId,
         /// The id of the controller's process.
         incarnation: u64,
+        /// The id of its program.
+        build: u64,
         digest: [u8; 32],
     },
     /// Delete the history of operations, so that the resources are probed.
@@ -169,14 +171,6 @@ pub enum Command {
         /// Its name in that node's history.
         resource: String,
     },
-    /// Name the user behind an earlier change, for the history.
-    Sign {
-        /// Log index of the change.
-        index: u64,
-        user: String,
-        /// The node on which the user was.
-        node: String,
-    },
     /// Change parts of the configuration, if it is still the expected one.
     PatchConfig {
         /// The version from which the patch was made.
@@ -214,8 +208,6 @@ pub enum Command {
     Overtake { transition: u64, utc_offset: i32, term: u64, under_way: Vec<Running> },
     /// Take a step in the replacement of the cluster's authority.
     Rotation { step: RotationStep },
-    /// Give the change with this log index a message, for the history.
-    Annotate { index: u64, message: String },
     /// Give resources other names, without any action of their agents.
     Rename {
         /// The version for which the names are meant; `None` for any.
@@ -416,44 +408,49 @@ pub enum Lifetime {
     Permanent,
 }
 
-/// The id of a proposal, by which the proposer recognises the result.
+/// The id of a request, by which its sender recognises the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct RequestId {
-    /// The controller that proposed it.
+    /// The controller that has submitted it.
     pub controller: ControllerId,
-    /// A number that no other proposal of this controller has.
+    /// A number that no other request of this controller has.
     pub number: u64,
 }
 
-/// One entry of the log.
+/// Who has asked for a change, and why.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Signature {
+    /// The user, and the node on which that user was.
+    pub author: Option<(String, String)>,
+    /// The message for the history.
+    pub message: Option<String>,
+}
+
+/// A command on its way to the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Submission {
-    /// Time of the proposal, in seconds since the epoch.
+    /// When it was submitted, in seconds since the epoch.
     pub at: i64,
-    /// The id of the proposal, if its proposer waits for the result.
+    /// Its id, if a client waits for the answer.
     pub request: Option<RequestId>,
+    /// The term in which it was sent. No leader of another one decides on a request.
+    pub term: u64,
+    pub signature: Signature,
     pub command: Command,
 }
 
-/// Why an entry of the log could not be decoded.
+/// Why a record of the log, or a submission, could not be decoded.
 #[derive(Debug, thiserror::Error)]
-pub enum EntryError {
-    /// The entry is from a newer version.
+pub enum FormatError {
     #[error(
-        "the log has a command of version {found}, this controller knows up to {VERSION}: upgrade it \
+        "the log has an entry of version {found}, this controller knows up to {VERSION}: upgrade it \
          and start it again"
     )]
-    Newer {
-        /// The version that the entry needs.
-        found: u16,
-    },
-    /// The entry is from an earlier version.
-    #[error("the log has a command of an earlier version")]
+    Newer { found: u16 },
+    #[error("the log has an entry of an earlier version")]
     Older,
-    /// The entry is malformed.
     #[error("malformed log entry: {0}")]
     Malformed(#[from] codec::CodecError),
-    /// The entry is too short to contain a version.
     #[error("malformed log entry: too short")]
     Short,
 }
@@ -461,23 +458,32 @@ pub enum EntryError {
 impl Submission {
     /// A command for whose result no client waits.
     pub fn new(at: i64, command: Command) -> Self {
-        Self { at, request: None, command }
+        Self { at, request: None, term: 0, signature: Signature::default(), command }
     }
 
-    /// Encodes the entry, preceded by its version.
+    /// The same with an answer.
+    pub fn request(at: i64, request: RequestId, command: Command) -> Self {
+        Self { request: Some(request), ..Self::new(at, command) }
+    }
+
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = VERSION.to_le_bytes().to_vec();
-        bytes.extend(codec::encode(self));
-        bytes
+        encode_with_version(self)
     }
 
-    /// Decodes an entry of the log.
-    pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
-        let (version, rest) = bytes.split_first_chunk::<2>().ok_or(EntryError::Short)?;
-        match u16::from_le_bytes(*version) {
-            ..VERSION => Err(EntryError::Older),
-            VERSION => Ok(codec::decode(rest)?),
-            found => Err(EntryError::Newer { found }),
-        }
+    pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        decode_with_version(bytes)
+    }
+}
+
+pub(super) fn encode_with_version(value: &impl Encode) -> Vec<u8> {
+    [&VERSION.to_le_bytes()[..], &codec::encode(value)].concat()
+}
+
+pub(super) fn decode_with_version<T: Decode<()>>(bytes: &[u8]) -> Result<T, FormatError> {
+    let (version, rest) = bytes.split_first_chunk::<2>().ok_or(FormatError::Short)?;
+    match u16::from_le_bytes(*version) {
+        ..VERSION => Err(FormatError::Older),
+        VERSION => Ok(codec::decode(rest)?),
+        found => Err(FormatError::Newer { found }),
     }
 }

@@ -1,6 +1,8 @@
 //! Events, for people and programs.
 //!
-//! They result from applying commands, so every controller has the same ones at the same index.
+//! They are part of the entries, so every controller has the same ones at the same index.
+
+use bincode::{Decode, Encode};
 
 use super::command::ControllerId;
 use super::plans::policy::Digest;
@@ -20,7 +22,7 @@ pub struct Event {
 }
 
 /// The kinds of events.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub enum What {
     /// A controller became the leader.
     Leads { controller: ControllerId, term: u64 },
@@ -129,7 +131,7 @@ pub enum What {
     Computed {
         transition: u64,
         controller: ControllerId,
-        /// Whether its digest equals this controller's.
+        /// Whether its digest equals the leader's.
         equal: bool,
     },
     /// A controller computed another graph than the majority.
@@ -138,7 +140,7 @@ pub enum What {
         /// The first transition with another digest.
         transition: u64,
     },
-    /// It became known who made an earlier change.
+    /// A user has made a change.
     Signed {
         /// Log index of the change.
         index: u64,

@@ -4,6 +4,7 @@ pub(super) mod access;
 pub mod cause;
 pub(crate) mod devices;
 pub mod loops;
+pub mod news;
 pub mod records;
 pub mod requests;
 pub mod self_fencing;

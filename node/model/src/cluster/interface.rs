@@ -22,6 +22,7 @@ use super::occupancy::Occupancy;
 use super::plans::action::{is_on, meta};
 use super::plans::agreement::Agreement;
 use super::plans::history::{Endings, History};
+use super::plans::orders::Order;
 use super::plans::policy::Reached;
 use super::plans::transition::Transition;
 use super::status::{self, base_name, fencing_request};
@@ -49,7 +50,7 @@ impl Cluster {
         self.cib.is_configured
     }
 
-    /// The log index of the last change of the state: a command, or a change of the voters.
+    /// The index of the latest record of the log, or change of the voters.
     pub fn index(&self) -> u64 {
         self.index
     }
@@ -114,9 +115,19 @@ impl Cluster {
         &self.versions
     }
 
-    /// Whether this controller could not rebuild the graph of the snapshot from which it started.
-    pub fn diverged_from_snapshot(&self) -> bool {
-        self.plans.open().any(Transition::is_outline)
+    /// The synapses of the latest plan that are ordered or due, and have no result, in ascending order.
+    pub fn under_way(&self) -> impl Iterator<Item = u32> {
+        self.plans.under_way()
+    }
+
+    /// Whether this is a draft whose entry has a plan. The log takes one in each entry.
+    pub(crate) fn has_uncommitted_plan(&self) -> bool {
+        self.plans.new_input.is_some()
+    }
+
+    /// The orders that a saved plan has given.
+    pub fn orders_of(&self, plan: u64) -> Vec<Order> {
+        self.plans.orders_of(plan)
     }
 
     /// The version of the configuration.

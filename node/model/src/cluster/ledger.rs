@@ -146,6 +146,13 @@ impl Ledger {
         claim.is_some_and(|claim| claim.orders.iter().any(|order| order.key == request.order))
     }
 
+    /// Whether it has, and the orders for other instances leave room for it.
+    pub(crate) fn allows(&self, request: &Request<'_>) -> bool {
+        let mut rivals = self.other_instances(request);
+        rivals.retain(|it| !it.claim.orders.is_empty());
+        self.covers(request) && rivals.len() < request.limit
+    }
+
     /// Whether an order for a service, or for another instance of its clone, has a claim and no result.
     pub(crate) fn has_open_orders(&self, service: &str) -> bool {
         self.instances(service).any(|it| !it.claim.orders.is_empty())
@@ -170,23 +177,30 @@ impl Ledger {
         // With other parameters, the agent would not find the first instance.
         let is_taken =
             |own: &Rival<'_>| own.claim.role > Role::Absent || own.claim.has_own_orders();
-        let source = match purpose {
-            Purpose::Start | Purpose::Send(_) if own.is_some_and(|own| is_taken(&own)) => {
-                return Vec::from_iter(own);
-            }
-            // The source is only stopped after both halves.
-            Purpose::Send(source) | Purpose::Receive(source) => Some(source),
-            Purpose::Start | Purpose::Promote => None,
-        };
+        if matches!(purpose, Purpose::Start | Purpose::Send(_))
+            && own.is_some_and(|it| is_taken(&it))
+        {
+            return Vec::from_iter(own);
+        }
+        Some(self.other_instances(request)).filter(|all| all.len() >= limit).unwrap_or_default()
+    }
+
+    /// The claims that count towards the limit of a request.
+    fn other_instances(&self, request: &Request<'_>) -> Vec<Rival<'_>> {
+        let Request { service, node, purpose, .. } = *request;
         let is_other = |it: &Rival<'_>| (it.service, it.node) != (service, node);
-        let rivals = if purpose == Purpose::Promote {
-            let all = self.instances(service).filter(is_other);
-            Vec::from_iter(all.filter(|it| it.claim.highest_role() == Role::Promoted))
-        } else {
-            let all = self.claims_of(service).filter(is_other);
-            Vec::from_iter(all.filter(|it| Some(it.node) != source))
-        };
-        if rivals.len() < limit { Vec::new() } else { rivals }
+        let others = self.claims_of(service).filter(is_other);
+        match purpose {
+            Purpose::Start => others.collect(),
+            // The source is only stopped after both halves.
+            Purpose::Send(source) | Purpose::Receive(source) => {
+                others.filter(|it| it.node != source).collect()
+            }
+            Purpose::Promote => {
+                let all = self.instances(service).filter(is_other);
+                all.filter(|it| it.claim.highest_role() == Role::Promoted).collect()
+            }
+        }
     }
 
     /// Grants a request, unless it has [rivals](Self::rivals). Returns whether its order is covered now.

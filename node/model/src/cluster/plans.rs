@@ -8,6 +8,7 @@ pub(super) mod dependence;
 pub(crate) mod follow_up;
 pub mod history;
 pub(crate) mod kind;
+pub mod orders;
 pub mod policy;
 pub mod prospects;
 mod restarted_primaries;
@@ -25,6 +26,7 @@ use self::action::{
 use self::agreement::Agreement;
 use self::history::{Endings, History, Record};
 use self::kind::{Kind, Then};
+use self::orders::Orders;
 use self::transition::{Progress, Transition};
 use super::cib::Cib;
 use super::event::What;
@@ -45,6 +47,7 @@ pub(crate) struct Plans {
     pub(super) agreement: Agreement,
     pub(super) history: History,
     pub(super) endings: Endings,
+    pub(super) orders: Orders,
     /// Writes the inputs of plans. Snapshots lack it.
     pub(super) inputs: Rewriter,
     /// The input of a plan that was made here, until an entry has it.
@@ -61,6 +64,7 @@ impl Clone for Plans {
             agreement: self.agreement.clone(),
             history: self.history.clone(),
             endings: self.endings.clone(),
+            orders: self.orders.clone(),
             inputs: Rewriter::default(),
             new_input: None,
         }
@@ -129,7 +133,7 @@ impl Plans {
     }
 
     /// The action of an order in the present plan, or in the one before.
-    pub(super) fn action_of(&self, order: OrderKey) -> Option<&GraphAction> {
+    pub(crate) fn action_of(&self, order: OrderKey) -> Option<&GraphAction> {
         self.open().find_map(|plan| plan.action_of(order))
     }
 
@@ -187,6 +191,7 @@ impl Plans {
         }
         self.history.add_record(successor, |plan| self.endings.is_routine(plan));
         self.endings.keep_saved(&self.history);
+        self.orders.ended.retain(|plan, _| self.history.record(*plan).is_some());
         self.previous = self.transition.take();
     }
 

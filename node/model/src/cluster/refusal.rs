@@ -56,7 +56,10 @@ pub enum Refusal {
     /// A resource cannot get that name.
     #[error("cannot rename {resource}: {why}")]
     NotRenamed { resource: String, why: String },
-    /// The same, until the cluster has finished some work.
+    /// The decision about it has ended with a panic on each controller that could lead.
+    #[error("a bug in Lockstep keeps it from carrying this out: please send a `lockstep report`")]
+    SetAside,
+    /// A resource cannot get that name until the cluster has finished some work.
     #[error("cannot rename {resource} now: {why}. Try again after `lockstep resource wait`")]
     NotRenamedYet { resource: String, why: String },
 }

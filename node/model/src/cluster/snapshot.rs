@@ -37,13 +37,16 @@ use super::nodes::old_log::LogAge;
 use super::nodes::removal::Removal;
 use super::nodes::renames::Renames;
 use super::nodes::{NodeRecord, Nodes};
+use super::panics::Panics;
 use super::plans::Plans;
 use super::plans::agreement::Agreement;
 use super::plans::history::{Endings, History};
+use super::plans::orders::Orders;
 use super::plans::policy::{Digest, Policy, Reached};
 use super::plans::transition::{StoredPlan, Transition};
 use super::rollout::Rollout;
 use super::rotation::Rotation;
+use super::store::Cursor;
 use super::tickets::Holders;
 use super::versions::Versions;
 use super::{Cluster, Leadership, uuid_of};
@@ -60,6 +63,7 @@ pub(super) struct Saved {
     pub(super) name: String,
     pub(super) voters: u32,
     pub(super) index: u64,
+    pub(super) cursor: Cursor,
     pub(super) leadership: Option<Leadership>,
     pub(super) versions: Versions,
 
@@ -74,6 +78,7 @@ pub(super) struct Saved {
     pub(super) agreement: Agreement,
     pub(super) history: History,
     pub(super) endings: Endings,
+    pub(super) orders: Orders,
 
     pub(super) records: BTreeMap<String, NodeRecord>,
     pub(super) lives: BTreeMap<String, Life>,
@@ -100,6 +105,7 @@ pub(super) struct Saved {
     pub(super) rollout: Rollout,
     pub(super) rotation: Rotation,
     pub(super) ticket_holders: Holders,
+    pub(super) panics: Panics,
 }
 
 /// Why a snapshot cannot be restored.
@@ -215,6 +221,7 @@ impl Cluster {
             name,
             voters,
             index,
+            cursor,
             leadership,
             versions,
             cib,
@@ -228,6 +235,7 @@ impl Cluster {
             rollout,
             rotation,
             ticket_holders,
+            panics,
         } = self;
         let Cib { xml, is_configured, time, uuid: _, policy: _ } = cib;
         let Plans {
@@ -238,6 +246,7 @@ impl Cluster {
             agreement,
             history,
             endings,
+            orders,
             inputs: _,
             new_input: _,
         } = plans;
@@ -250,6 +259,7 @@ impl Cluster {
             name: name.clone(),
             voters: u32::try_from(*voters).unwrap_or(u32::MAX),
             index: *index,
+            cursor: cursor.clone(),
             leadership: *leadership,
             versions: versions.clone(),
             cib: xml.to_xml(),
@@ -261,6 +271,7 @@ impl Cluster {
             agreement: agreement.clone(),
             history: history.clone(),
             endings: endings.clone(),
+            orders: orders.clone(),
             records: records.clone(),
             lives: lives.clone(),
             latest_services: latest_services.clone(),
@@ -283,6 +294,7 @@ impl Cluster {
             rollout: rollout.clone(),
             rotation: rotation.clone(),
             ticket_holders: ticket_holders.clone(),
+            panics: panics.clone(),
         })
     }
 
@@ -307,6 +319,7 @@ impl Cluster {
             name: saved.name,
             voters: saved.voters as usize,
             index: saved.index,
+            cursor: saved.cursor,
             leadership: saved.leadership,
             versions: saved.versions,
             cib: Cib {
@@ -321,6 +334,7 @@ impl Cluster {
                 agreement: saved.agreement,
                 history: saved.history,
                 endings: saved.endings,
+                orders: saved.orders,
                 ..Plans::default()
             },
             nodes: Nodes {
@@ -351,10 +365,12 @@ impl Cluster {
             rollout: saved.rollout,
             rotation: saved.rotation,
             ticket_holders: saved.ticket_holders,
+            panics: saved.panics,
         };
         let [latest, previous] = saved.open_plans;
         cluster.plans.previous = previous.map(|plan| cluster.repeat(plan)).transpose()?;
         cluster.plans.transition = latest.map(|plan| cluster.repeat(plan)).transpose()?;
+        cluster.plans.fill_outline();
         Ok(cluster)
     }
 

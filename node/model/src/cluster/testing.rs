@@ -1,5 +1,5 @@
 //! Helpers for tests of the state machine and the controller: handmade graphs, a policy that
-//! returns them, and replicas that apply the same log.
+//! returns them, and replicas that apply the same entries.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use lockstep_engine::graph::{
     Graph, GraphAction, GraphActionKind, GraphAttributes, GraphPrimitive, NodeRef, Synapse,
 };
-use lockstep_engine::parse::Document;
+use lockstep_engine::parse::{Document, Matches};
 use lockstep_engine::places;
 use lockstep_engine::time::Timestamp;
 
@@ -16,6 +16,7 @@ use super::event::What;
 use super::plans::action::{instance, interval_ms, is_switching_off};
 use super::plans::policy::{ActionResult, Digest, Planned, Policy};
 use super::plans::transition::Transition;
+use super::store::{Committed, Entry, Record};
 use super::{Cluster, Refusal, digest_of, status};
 use crate::orders::tenure::{Services, Tenant, Tenure};
 use crate::orders::{FENCE, OrderKey, Outcome, Report, ResultCode, Status};
@@ -191,7 +192,7 @@ pub fn tenure_of(incarnation: u64) -> Tenure {
     Tenure { machine: 0, boot: incarnation, number: incarnation }
 }
 
-/// Replicas that apply the same log.
+/// Replicas of one log. The first one decides.
 pub struct Rig {
     pub replicas: Vec<Cluster>,
     pub index: u64,
@@ -222,17 +223,25 @@ impl Rig {
 
     pub fn apply(&mut self, command: Command) -> Result<(), Refusal> {
         self.index += 1;
-        let at = 1000 + self.index as i64;
-        let entry = Submission::new(at, command);
-        let entry = Submission::decode(&entry.encode()).unwrap();
-        let mut outcomes = Vec::new();
-        for replica in &mut self.replicas {
-            let applied = replica.apply(self.index, entry.clone());
-            self.events = applied.events.into_iter().map(|event| event.what).collect();
-            outcomes.push(applied.outcome);
+        self.submit(Submission::new(1000 + self.index as i64, command))
+    }
+
+    /// Commits a decision at the present index.
+    pub fn submit(&mut self, submission: Submission) -> Result<(), Refusal> {
+        let (mut draft, mut entry) = (self.replicas[0].draft(), Entry::default());
+        let outcome = entry.decide(&mut draft, submission).outcome;
+        self.events.clear();
+        for record in entry.seal(&self.replicas[0], &mut draft, &mut Matches::default()) {
+            let drafts = [Some(&mut draft)].into_iter().chain(std::iter::repeat_with(|| None));
+            for (replica, draft) in self.replicas.iter_mut().zip(drafts) {
+                let record = Record::decode(&record.encode()).unwrap();
+                if let Committed::Entry(entry) = replica.commit(self.index, record, draft).unwrap()
+                {
+                    self.events = entry.events.into_iter().map(|event| event.what).collect();
+                }
+            }
         }
-        assert!(outcomes.windows(2).all(|pair| pair[0] == pair[1]), "replicas disagree");
-        outcomes.remove(0)
+        outcome
     }
 
     pub fn up(&mut self, node: &str, incarnation: u64) {

@@ -1,6 +1,6 @@
 //! The group's level: the highest [format](super::command::VERSION) of entries and snapshots that all voters understand.
 //!
-//! A controller that understands more announces it in an entry. When the last one has done so, the level rises, for all
+//! A controller that understands more announces it to the leader. When the last one has done so, the level rises, for all
 //! controllers at the same index. It never falls. Learners do not count, so a leader gives no vote to a learner that is
 //! older than itself. While an operator [holds](is_level_held) the level, no controller announces more.
 //!
@@ -111,13 +111,13 @@ impl Versions {
         self.said.clear();
     }
 
-    /// Changes the voters. Returns the new level, if it rises.
-    pub(in crate::cluster) fn set_voters(&mut self, voters: BTreeSet<ControllerId>) -> Option<u16> {
+    /// Changes the voters. The leader then has the level [rise](Self::rise).
+    pub(in crate::cluster) fn set_voters(&mut self, voters: BTreeSet<ControllerId>) {
         self.voters = voters;
-        self.rise()
     }
 
-    fn rise(&mut self) -> Option<u16> {
+    /// Returns the new level, if all voters understand a higher one.
+    pub(in crate::cluster) fn rise(&mut self) -> Option<u16> {
         let least = self.voters.iter().map(|id| self.of(*id)).min()?;
         let rises = least > self.level;
         self.level = least;

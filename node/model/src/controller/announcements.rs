@@ -50,7 +50,7 @@ impl Controller {
     /// Announces this controller's version: as a voter until the state has recorded it, as a learner until it votes.
     ///
     /// A process that is still reading the log may not have come to the operator's hold. So it first announces the
-    /// present level, which raises nothing, and waits until it applies that entry.
+    /// present level, which raises nothing, and waits for the answer.
     pub(super) fn announce_version(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let (id, versions) = (self.settings.id, self.cluster.versions());
         let wanted = self.version_to_announce();
@@ -60,7 +60,10 @@ impl Controller {
             let version = if is_first { versions.level() } else { wanted };
             let command = Command::Understands { controller: id, version };
             let request = is_first.then(|| self.soundings.next(&self.settings));
-            out.push(Effect::Propose(Submission { at: now.at, request, command }));
+            out.push(Effect::Forward(Box::new(Submission {
+                request,
+                ..Submission::new(now.at, command)
+            })));
         }
     }
 }

@@ -5,7 +5,7 @@
 //! running all the time and only this controller restarted, no machine is booting: the previous
 //! leader was connected to every node when it made a plan.
 
-use crate::cluster::command::Command;
+use crate::cluster::event::What;
 
 /// Terms of the log for which this process knows the leader.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,10 +24,10 @@ impl FollowedTerms {
         self.followed_from.get_or_insert(term);
     }
 
-    pub(super) fn applied(&mut self, command: &Command) {
-        match command {
-            Command::Lead { term, .. } => self.term = *term,
-            Command::Plan { .. } | Command::Overtake { .. } => self.planned_in = Some(self.term),
+    pub(super) fn follow(&mut self, event: &What) {
+        match event {
+            What::Leads { term, .. } => self.term = *term,
+            What::Planned { .. } | What::NotPlanned { .. } => self.planned_in = Some(self.term),
             _ => {}
         }
     }

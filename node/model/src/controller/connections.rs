@@ -9,7 +9,7 @@ use lockstep_base::moment::Moment;
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::task::Task;
 
-use super::{Controller, Effect, propose, tell};
+use super::{Controller, Effect, submit, tell};
 use crate::cluster::attributes;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::nodes::remote::{LEAVING, outcome_of};
@@ -28,8 +28,8 @@ pub(super) struct Pending {
     since_ms: u64,
     /// Whether the remote executor has been asked for a sign of life since.
     asked: bool,
-    /// Whether the result has been proposed.
-    pub(super) proposed: bool,
+    /// Whether the result has been submitted.
+    proposed: bool,
 }
 
 impl Pending {
@@ -72,7 +72,7 @@ impl Controller {
                 && let Some(outcome) = self.outcome(now, action, node, pending)
             {
                 pending.proposed = true;
-                out.push(propose(now, Command::Connection { key, outcome }));
+                out.push(submit(now, Command::Connection { key, outcome }));
             }
             if pending.proposed {
                 connecting_ms.remove(&action.key);
@@ -88,7 +88,7 @@ impl Controller {
             if !pending.proposed && now.monotonic_ms.saturating_sub(since_ms) >= interval_ms {
                 pending.proposed = true;
                 let outcome = outcome_of(false);
-                out.push(propose(now, Command::Connection { key, outcome }));
+                out.push(submit(now, Command::Connection { key, outcome }));
             }
             connections.insert(key, pending);
         }
@@ -113,7 +113,7 @@ impl Controller {
                 since_ms = now.monotonic_ms;
                 let (node, name, lifetime) =
                     (node.clone(), LEAVING.to_owned(), Lifetime::Transient);
-                out.push(propose(now, Command::SetAttribute { node, name, value: None, lifetime }));
+                out.push(submit(now, Command::SetAttribute { node, name, value: None, lifetime }));
             }
             leading.leaving_ms.insert(node.clone(), since_ms);
         }

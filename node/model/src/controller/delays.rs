@@ -7,13 +7,10 @@ use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, propose};
+use super::{Controller, Effect, submit};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::nodes::hidden_attributes;
-
-/// Time after which a release is proposed again if it was not added to the log, in milliseconds.
-const AGAIN_MS: u64 = 1_000;
 
 /// Attributes with a delayed value, and when the delay ends.
 #[derive(Debug, Default)]
@@ -54,12 +51,8 @@ impl Controller {
         };
         let now_ms = now.monotonic_ms;
         leading.delays.complete(&self.cluster, now_ms);
-        for (name, until_ms) in &mut leading.delays.until_ms {
-            if now_ms >= *until_ms {
-                *until_ms = now_ms.saturating_add(AGAIN_MS);
-                let name = name.clone();
-                out.push(propose(now, Command::ReleaseAttribute { name }));
-            }
+        for (name, _) in leading.delays.until_ms.extract_if(.., |_, until_ms| now_ms >= *until_ms) {
+            out.push(submit(now, Command::ReleaseAttribute { name }));
         }
     }
 }

@@ -12,7 +12,7 @@ mod tests;
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, is_report_due, propose, tell};
+use super::{Controller, Effect, is_report_due, submit, tell};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::life::Life;
@@ -220,7 +220,7 @@ impl Controller {
                 value: Some(since.at.max(1).to_string()),
                 lifetime: Lifetime::Transient,
             };
-            out.push(propose(now, command));
+            out.push(submit(now, command));
         }
         self.leaving = Some(leaving);
     }

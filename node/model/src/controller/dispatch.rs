@@ -23,7 +23,7 @@ use super::leading::Leading;
 use super::limits::{Bounds, Jobs, Limits};
 use super::open_orders::OpenOrder;
 use super::round::Round;
-use super::{Controller, Effect, Peer, connections, propose, tell};
+use super::{Controller, Effect, Peer, connections, submit, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::plans::action::is_unfencing;
@@ -256,10 +256,6 @@ impl Controller {
         let (Some(leading), Some(transition)) = (&mut self.leading, running(&self.cluster)) else {
             return;
         };
-        // The proposed plan names all orders that are under way.
-        if leading.is_overtaking() {
-            return;
-        }
         let has_freed = leading.former_relatives.update(&self.cluster, transition);
         let concerned = ended.map(|key| round.after(key, transition)).filter(|_| !has_freed);
         let mut candidates = concerned.unwrap_or_else(|| transition.candidates());
@@ -276,7 +272,7 @@ impl Controller {
             awaited: round.awaited.as_deref(),
             limits,
         };
-        let (mut fencings, mut spared) = (Vec::new(), Vec::new());
+        let (mut given, mut fencings, mut spared) = (Vec::new(), Vec::new(), Vec::new());
         while let Some(synapse) =
             candidates.next_with_room(|node| limits.has_room(node, &round.jobs))
         {
@@ -296,11 +292,12 @@ impl Controller {
                 Next::Nothing | Next::Wait(_) => {}
                 Next::AwaitReset { node, wait_ms } => {
                     leading.resets.insert(key, self.countdowns.reset(key, wait_ms, now));
+                    given.push((synapse, node.clone()));
                     out.push(Effect::AwaitsReset { node, wait_ms });
                 }
                 Next::GiveUp(reason) => {
                     leading.open_orders.insert(key, OpenOrder::impossible(now));
-                    out.push(propose(now, Command::GiveUp { key, reason }));
+                    out.push(submit(now, Command::GiveUp { key, reason }));
                 }
                 Next::Send { node, connection, mut work } => {
                     leading.add_origin(&mut work, &node, transition.number, &self.cluster);
@@ -312,6 +309,7 @@ impl Controller {
                     if action.to_task() == Task::Fence {
                         fencings.push((node.clone(), connection, key, action));
                     }
+                    given.push((synapse, node.clone()));
                     let order = Order { key, work };
                     out.push(tell(connection, ToExecutor::Order { term: self.term, order }));
                     let name = action.key.clone();
@@ -324,6 +322,7 @@ impl Controller {
         }
         spared.into_iter().for_each(|node| self.postponed.note(node, now));
         leading.round = Some(round);
+        given.into_iter().for_each(|(synapse, node)| self.cluster.plans.give_order(synapse, node));
     }
 
     /// The actions that are due and have to wait, each with the reason. Only the leader knows.

@@ -7,7 +7,7 @@ mod tests;
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, is_report_due, propose};
+use super::{Controller, Effect, is_report_due, submit};
 use crate::cluster::command::Command;
 
 impl Controller {
@@ -18,7 +18,7 @@ impl Controller {
             && let Some(leading) = &mut self.leading
             && is_report_due(&mut leading.founded_ms, now)
         {
-            out.push(propose(now, Command::Found { level }));
+            out.push(submit(now, Command::Found { level }));
         }
         versions.is_first()
     }

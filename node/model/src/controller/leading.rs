@@ -19,7 +19,6 @@ use lockstep_base::moment::Moment;
 use self::arrivals::Arrivals;
 use self::greetings::Greeting;
 use self::migrations::{Expectation, Migrations};
-use self::planning::Proposed;
 use self::strays::ToldStrays;
 use super::connections::Pending;
 use super::delays::Delays;
@@ -29,7 +28,7 @@ use super::open_orders::{OpenOrder, Unanswered};
 use super::overdue::PlannedRecoveries;
 use super::repeats::Repeats;
 use super::round::{Cause, Round};
-use super::{Controller, Effect, Joined, Peer, Settings, propose, tell};
+use super::{Controller, Effect, Joined, Peer, Settings, submit, tell};
 use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::migrations::traces::{Origins, origins};
 use crate::cluster::queries::former_relatives::FormerRelatives;
@@ -44,9 +43,7 @@ use crate::orders::{
 /// milliseconds.
 const REPORT_LOST_MS: u64 = 2_000;
 
-/// Pause before a refused proposal is repeated, in milliseconds. Without it, every executor would
-/// send all of its reports, all of them would be refused, and each refusal would cause another
-/// query.
+/// Pause before an executor is asked again for reports that the leader could not take, in milliseconds.
 const REFUSED_PAUSE_MS: u64 = 100;
 
 /// An executor connects to a restarted controller within this time, in milliseconds: it tries at
@@ -66,7 +63,7 @@ struct Following {
     seen: u64,
     /// The highest proposed report.
     proposed: u64,
-    /// Since when the log has been refusing reports.
+    /// Since when its reports have to be requested again.
     refused_ms: Option<u64>,
     /// Set while there are reports that have not been applied.
     behind: Option<Behind>,
@@ -86,7 +83,7 @@ struct Following {
     awaits_promotion_ms: Option<u64>,
     /// The latest order to rename a service, and when it was sent.
     rename: Option<(OrderKey, u64)>,
-    /// Whether its arrival or loss has been proposed but not applied.
+    /// Whether the present round has found its arrival or loss, which is decided next.
     proposed_change: bool,
 }
 
@@ -109,9 +106,6 @@ pub(super) struct Leading {
     pub(super) founded_ms: Option<u64>,
     /// Whether it has read the log, and the group has a level.
     pub(super) in_charge: bool,
-    proposed_lead: bool,
-    /// The next plan, if it has been proposed but not applied.
-    proposed_plan: Option<Proposed>,
     /// The latest plan that was found to be part of an endless circle.
     last_in_circle: Option<u64>,
     nodes: BTreeMap<String, Following>,
@@ -198,8 +192,6 @@ impl Leading {
             has_read_log: false,
             founded_ms: None,
             in_charge: false,
-            proposed_lead: false,
-            proposed_plan: None,
             last_in_circle: None,
             nodes: BTreeMap::new(),
             open_orders: BTreeMap::new(),
@@ -287,19 +279,13 @@ impl Leading {
         !std::mem::replace(&mut self.nodes.entry(node.to_owned()).or_default().is_dismissed, true)
     }
 
-    /// Whether the arrival or loss of a node has been proposed but not applied.
+    /// Whether the arrival or loss of a node is about to be decided.
     pub(super) fn is_changing(&self, node: &str) -> bool {
         self.nodes.get(node).is_some_and(|following| following.proposed_change)
     }
 
-    /// A command was applied that this leader may have proposed.
-    pub(super) fn applied(
-        &mut self,
-        command: &Command,
-        me: ControllerId,
-        own_term: u64,
-        now_ms: u64,
-    ) {
+    /// Follows a command that the draft has got.
+    pub(super) fn applied(&mut self, command: &Command, now_ms: u64) {
         let is_news = !matches!(
             command,
             Command::Plan { .. }
@@ -313,12 +299,11 @@ impl Leading {
         }
         self.delays.applied(command, now_ms);
         match command {
-            Command::Lead { controller, term } if *controller == me && *term == own_term => {
+            Command::Lead { .. } => {
                 self.has_read_log = true;
                 self.since_ms = now_ms;
             }
             Command::Plan { .. } | Command::Overtake { .. } => {
-                self.proposed_plan = None;
                 self.planned_at_ms = now_ms;
                 self.has_planned = self.has_read_log;
             }
@@ -342,51 +327,6 @@ impl Leading {
                     following.proposed_change = false;
                 }
                 self.unanswered.forget_node(node);
-            }
-            _ => {}
-        }
-    }
-
-    /// A proposal of this leader did not get into the log.
-    pub(super) fn not_proposed(&mut self, command: &Command, now_ms: u64) {
-        match command {
-            Command::Lead { .. } => self.proposed_lead = false,
-            Command::Plan { .. } | Command::Overtake { .. } => self.proposed_plan = None,
-            Command::NodeLost { node, .. }
-            | Command::Life {
-                node,
-                news:
-                    NodeNews::Hello { .. }
-                    | NodeNews::Ahead { .. }
-                    | NodeNews::Differs { .. }
-                    | NodeNews::Unseen { .. },
-            } => {
-                if let Some(following) = self.nodes.get_mut(node) {
-                    following.proposed_change = false;
-                }
-            }
-            Command::Report { node, .. } => {
-                if let Some(following) = self.nodes.get_mut(node) {
-                    following.request_reports_again(now_ms);
-                }
-            }
-            Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
-                self.open_orders.remove(&report.key);
-            }
-            Command::GiveUp { key, .. } => {
-                if let Some(order) = self.open_orders.get_mut(key) {
-                    order.not_given_up();
-                }
-            }
-            Command::Connection { key, .. } => {
-                if let Some(pending) = self.connections.get_mut(key) {
-                    pending.proposed = false;
-                }
-            }
-            Command::FencedItself { key } => {
-                if let Some(reset) = self.resets.get_mut(key) {
-                    reset.proposed = false;
-                }
             }
             _ => {}
         }
@@ -491,7 +431,7 @@ impl Controller {
                 OrderRefusal::Full => drop(leading.open_orders.remove(&key)),
                 OrderRefusal::Superseded { newest } => {
                     let reason = format!("{node} already saw orders of transition {newest}");
-                    out.push(propose(now, Command::GiveUp { key, reason }));
+                    out.push(submit(now, Command::GiveUp { key, reason }));
                 }
             },
             FromExecutor::Unused | FromExecutor::SignedOff(_) => {}
@@ -528,41 +468,43 @@ impl Controller {
             let is_open = leading.open_orders.get(&report.key).is_some_and(|it| it.node == node);
             if is_open && !report.repeated {
                 let news = NodeNews::Misnumbered { process: peer.executor.incarnation, report };
-                out.push(propose(now, Command::Life { node: node.to_owned(), news }));
+                out.push(submit(now, Command::Life { node: node.to_owned(), news }));
             }
         } else if report.sequence > following.proposed {
             following.proposed = report.sequence;
             let command = Command::Report { node: node.to_owned(), journal, report };
-            out.push(propose(now, command));
+            out.push(submit(now, command));
         }
     }
 
-    /// Does everything that a leader can do now.
-    pub(super) fn lead(&mut self, now: Moment, cause: Cause, out: &mut Vec<Effect>) {
+    /// Does everything that a leader can do after these causes.
+    pub(super) fn lead(&mut self, now: Moment, causes: &[Cause], out: &mut Vec<Effect>) {
         let is_due = self.leading.as_ref().is_some_and(|it| it.has_read_log && !it.in_charge);
         let takes_charge = is_due && !self.awaits_level(now, out);
         let Some(leading) = &mut self.leading else {
             return;
         };
         leading.in_charge |= takes_charge;
-        let transition = self.cluster.transition();
-        let round = leading.round.take();
-        let round = round.filter(|round| transition.is_some_and(|t| round.survives(cause, now, t)));
-        if !leading.proposed_lead {
-            leading.proposed_lead = true;
-            let command = Command::Lead { controller: self.settings.id, term: self.term };
-            out.push(propose(now, command));
-        }
+        let goes_on = |round: &Round| {
+            let plan = self.cluster.transition();
+            plan.is_some_and(|plan| causes.iter().all(|cause| round.survives(*cause, now, plan)))
+        };
+        leading.round = leading.round.take().filter(goes_on);
         if !leading.in_charge || !self.eligible {
             return;
         }
-        match (round, cause) {
-            (Some(round), Cause::Result(key)) => {
-                self.watch_connections(now, out);
-                self.dispatch(now, round, Some(key), out);
+        if leading.round.is_none() {
+            return self.full_round(now, out);
+        }
+        for cause in causes {
+            if let Cause::Result(key) = cause
+                && let Some(round) = self.leading.as_mut().and_then(|it| it.round.take())
+            {
+                self.dispatch(now, round, Some(*key), out);
             }
-            (Some(round), _) => leading.round = Some(round),
-            (None, _) => self.full_round(now, out),
+        }
+        if causes.iter().any(|cause| matches!(cause, Cause::Result(_))) {
+            self.watch_connections(now, out);
         }
     }
 
@@ -610,7 +552,7 @@ impl Controller {
                     .or_else(|| following.greeting.news(&self.cluster, peer))
             {
                 following.proposed_change = true;
-                out.push(propose(now, command));
+                out.push(submit(now, command));
             }
         }
     }
@@ -716,7 +658,7 @@ impl Controller {
                 } else {
                     Command::Life { node, news: NodeNews::Unseen { process: incarnation } }
                 };
-                out.push(propose(now, command));
+                out.push(submit(now, command));
             }
         }
     }

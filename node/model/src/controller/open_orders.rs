@@ -13,7 +13,7 @@ use lockstep_engine::parse::Document;
 use super::assignment::{self, Assignment};
 use super::leading::Leading;
 use super::round::Cause;
-use super::{Controller, Effect, propose};
+use super::{Controller, Effect, submit};
 use crate::cluster::command::Command;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::status;
@@ -121,12 +121,7 @@ impl OpenOrder {
         Self { given_up: true, ..Self::sent(String::new(), now, 0) }
     }
 
-    /// The command that gave the order up was not added to the log, so it has to be given up again.
-    pub(super) fn not_given_up(&mut self) {
-        self.given_up = false;
-    }
-
-    /// Extends the time limit by `pause_ms`, during which this controller was suspended.
+    /// Extends the time limit by `pause_ms`, during which the executor could not answer.
     pub(super) fn grant(&mut self, pause_ms: u64) {
         self.since_ms = self.since_ms.saturating_add(pause_ms);
         if let Some(at) = &mut self.given_up_at_ms {
@@ -230,7 +225,7 @@ impl Controller {
             if now.monotonic_ms >= given_up_at_ms && !order.given_up {
                 order.given_up = true;
                 let reason = format!("no result came from {} in time", order.node);
-                out.push(propose(now, Command::GiveUp { key: *key, reason }));
+                out.push(submit(now, Command::GiveUp { key: *key, reason }));
             }
         }
     }

@@ -10,8 +10,9 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, Settings, is_report_due, propose};
+use super::{Controller, Effect, Settings, is_report_due, submit};
 use crate::cluster::command::{Command, NodeNews};
+use crate::cluster::event::What;
 use crate::cluster::life::{Life, Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
@@ -68,9 +69,10 @@ struct Sparing {
 }
 
 impl OwnTenure {
-    pub(super) fn applied(&mut self, command: &Command, own: &Settings) {
-        if let Command::Digest { controller, incarnation, .. } = command {
-            self.is_caught_up |= (*controller, *incarnation) == (own.id, own.incarnation);
+    pub(super) fn follow(&mut self, event: &What, cluster: &Cluster, own: &Settings) {
+        if let What::Computed { transition, .. } = event {
+            self.is_caught_up |=
+                cluster.agreement().has_reported(*transition, own.id, own.incarnation);
         }
     }
 }
@@ -212,7 +214,7 @@ impl Controller {
             && is_report_due(&mut self.own.located_ms, now)
         {
             let news = NodeNews::Located { process: life.tenant.process, machine };
-            out.push(propose(now, Command::Life { node: node.clone(), news }));
+            out.push(submit(now, Command::Life { node: node.clone(), news }));
         }
     }
 
@@ -248,6 +250,6 @@ impl Controller {
             .unwrap_or_else(|| Spared { as_of: cluster.index(), services: sparing.wanted.clone() });
         sparing.proposed = Some(spared.clone());
         let news = NodeNews::Spare { tenant: life.tenant, spared };
-        out.push(propose(now, Command::Life { node: node.to_owned(), news }));
+        out.push(submit(now, Command::Life { node: node.to_owned(), news }));
     }
 }

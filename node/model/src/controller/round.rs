@@ -19,8 +19,8 @@ const FULL_ROUND_MS: u64 = 100;
 /// The kind of input that a leader reacts to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// An executor sent a report. It changes nothing until it is in the log.
-    Report,
+    /// Nothing has changed that a round would notice. For example, a command waits for its decision.
+    Nothing,
     /// The result of this open order was applied.
     Result(OrderKey),
     Other,
@@ -74,7 +74,7 @@ impl Round {
             && !transition.is_over()
             && !transition.is_outdated();
         let is_narrow = match cause {
-            Cause::Report => true,
+            Cause::Nothing => true,
             Cause::Result(key) => key.transition == self.transition,
             Cause::Other => false,
         };

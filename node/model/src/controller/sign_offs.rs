@@ -5,7 +5,7 @@
 
 use lockstep_base::moment::Moment;
 
-use super::{Controller, Effect, is_report_due, propose};
+use super::{Controller, Effect, is_report_due, submit};
 use crate::cluster::command::{Command, NodeNews};
 use crate::orders::ConnectionId;
 use crate::orders::tenure::SignOff;
@@ -68,7 +68,7 @@ impl Controller {
                 && let Some(pending) = self.sign_offs.get_mut(&node)
                 && is_report_due(&mut pending.proposed_ms, now)
             {
-                out.push(propose(now, command));
+                out.push(submit(now, command));
             }
         }
     }

@@ -18,7 +18,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::time::Timestamp;
 
 use super::forecast::{SPARED, spares_for_maintenance};
-use super::{Controller, Effect, assignment, fencing, propose, tell};
+use super::{Controller, Effect, assignment, fencing, submit, tell};
 use crate::cluster::command::{Command, ControllerId};
 use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::plans::action::{self, is_on, parameter};
@@ -549,7 +549,7 @@ impl Controller {
     /// new leader.
     pub(super) fn propose_switched_off(&mut self, now: Moment, out: &mut Vec<Effect>) {
         let done = std::mem::take(&mut self.switched_off);
-        out.extend(done.into_iter().map(|command| propose(now, command)));
+        out.extend(done.into_iter().map(|command| submit(now, command)));
     }
 }
 

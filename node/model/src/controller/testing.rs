@@ -17,10 +17,13 @@ mod queries;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use super::{Controller, Departure, Effect, Input, Settings};
-use crate::cluster::command::{Command, Submission, VERSION};
+use lockstep_engine::parse::Matches;
+
+use super::{Controller, Departure, Input, Settings};
+use crate::cluster::command::{Command, RequestId, Submission, VERSION};
 use crate::cluster::event::What;
 use crate::cluster::plans::policy::Policy;
+use crate::cluster::store::Entry;
 use crate::cluster::testing::{Scripted, Step, graph};
 use crate::executor::{Executor, Record, StartRun};
 use crate::orders::{AgentName, ConnectionId, Inventory, Operation, OrderKey};
@@ -64,6 +67,7 @@ pub struct Sim {
     pub leader: Option<usize>,
     pub term: u64,
     log: Vec<Vec<u8>>,
+    requests: u64,
     pub log_refuses: bool,
     /// Whether proposals are lost without notice.
     pub log_swallows: bool,
@@ -99,6 +103,8 @@ pub struct Sim {
     pub events: Vec<What>,
     /// Sent orders, each with the controller that sent it.
     pub dispatched: Vec<(usize, OrderKey)>,
+    /// The leaders that wanted to hand over, each with the node.
+    pub hand_overs: Vec<(usize, String)>,
     pub eligible: BTreeMap<usize, bool>,
     /// The terms that leaders wanted to skip.
     pub skipped_terms: BTreeSet<u64>,
@@ -113,6 +119,7 @@ pub fn settings(id: u64) -> Settings {
         cluster: "test".into(),
         id,
         incarnation: 100 + id,
+        build: 1,
         voters: 3,
         node_lost_ms: 1_000,
         join_wait_ms: 20_000,
@@ -200,17 +207,44 @@ impl Sim {
         self.settle();
     }
 
-    /// Has the leader propose a command.
+    /// Has a client give the leader a command.
     pub fn propose(&mut self, command: Command) {
-        let entry = Submission::new(self.now().at, command);
-        let leader = self.leader.expect("there is a leader");
-        self.mail.push_back(Parcel::Effect(leader, Effect::Propose(entry)));
+        self.submit(self.leader.expect("there is a leader"), command);
+    }
+
+    /// The same for any controller. Returns the effects.
+    pub fn submit(&mut self, at: usize, command: Command) -> Vec<super::Effect> {
+        self.requests += 1;
+        let request = RequestId { controller: at as u64 + 1, number: self.requests };
+        self.deliver(
+            at,
+            Input::Submit(Box::new(Submission::request(self.now().at, request, command))),
+        )
+    }
+
+    /// Gets the changes of a command into the log, with or without a leader.
+    pub fn commit(&mut self, command: Command) {
+        match self.leader.filter(|at| self.is_running(*at)) {
+            Some(leader) if self.controller(leader).drafting.is_some() => self.propose(command),
+            _ => {
+                self.write_entry(Submission::new(self.now().at, command));
+                self.settle();
+            }
+        }
+    }
+
+    /// Adds a record to the log, whoever has made it.
+    pub fn append(&mut self, record: &crate::cluster::store::Record) {
+        self.log.push(record.encode());
         self.settle();
     }
 
-    /// Appends a command to the log, with or without a leader.
-    pub fn commit(&mut self, command: Command) {
-        self.log.push(Submission::new(self.now().at, command).encode());
-        self.settle();
+    /// Stands in for a leader that is not part of the test.
+    fn write_entry(&mut self, submission: Submission) {
+        let (mut committed, mut entry) = (self.replay_log().cluster, Entry::default());
+        let mut draft = committed.draft();
+        entry.decide(&mut draft, submission);
+        let records = entry.seal(&committed, &mut draft, &mut Matches::default());
+        self.log.extend(records.iter().map(|record| record.encode()));
     }
 }

@@ -5,6 +5,7 @@ mod absence;
 mod cleanups;
 mod delays;
 mod dependence;
+mod drafts;
 mod fencing;
 mod fencing_requests;
 mod growth;

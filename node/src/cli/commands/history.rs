@@ -3,12 +3,14 @@
 //! Inputs come from a controller; the engine that runs on them is the one in this program. `replay`
 //! shows whether both agree.
 
+use std::collections::BTreeSet;
+
 use lockstep_base::clock;
 use lockstep_base::exit::Exit;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{ConfigVersion, ProgressText, SavedPlanText, action_words};
 use lockstep_engine::encode::{self, graph_xml};
-use lockstep_engine::graph::GraphActionKind;
+use lockstep_engine::graph::{GraphActionKind, Synapse};
 use lockstep_engine::parse::Document;
 use lockstep_engine::simulate::{self, Settings};
 use lockstep_engine::time::{Date, Timestamp};
@@ -178,6 +180,33 @@ impl Saved {
         plan.graph.attributes.transition_id = self.entry.transition;
         Ok((cluster, plan))
     }
+
+    /// The actions of the graph, and the other orders of the plan: those that it has taken along or put first. If this
+    /// engine has another graph, only the orders are known.
+    fn actions(&self) -> Result<Vec<ActionRow>, Failure> {
+        let (graph, SavedPlanText { digest, progress, orders, .. }) =
+            (self.plan()?.1.graph, &self.entry);
+        let is_same = *digest == Some(hex::encode(encode::digest(&graph).0));
+        let planned = graph.synapses.into_iter().enumerate().filter(|(_, synapse)| {
+            synapse.action.kind != GraphActionKind::Pseudo && (is_same || orders.is_empty())
+        });
+        let mut rows = Vec::from_iter(planned.map(|(at, Synapse { action, .. })| ActionRow {
+            action: action.id,
+            key: action.key,
+            node: action.node.map(|node| node.name),
+            progress: progress.get(at).copied(),
+        }));
+        let known = BTreeSet::from_iter(rows.iter().map(|row| row.action));
+        rows.extend(orders.iter().filter(|it| !known.contains(&it.action)).map(|order| {
+            ActionRow {
+                action: order.action,
+                key: order.key.clone(),
+                node: order.node.clone(),
+                progress: Some(order.progress),
+            }
+        }));
+        Ok(rows)
+    }
 }
 
 fn when(seconds: i64) -> String {
@@ -252,18 +281,9 @@ struct Shown {
 
 fn show(which: &Which, json: bool) -> Outcome {
     let (live, entry) = find(which)?;
-    let saved = Saved::read(&live, entry)?;
-    let (_, plan) = saved.plan()?;
-    let synapses = plan.graph.synapses.iter().enumerate();
-    let real = synapses.filter(|(_, synapse)| synapse.action.kind != GraphActionKind::Pseudo);
-    let actions: Vec<_> = real
-        .map(|(at, synapse)| ActionRow {
-            action: synapse.action.id,
-            key: synapse.action.key.clone(),
-            node: synapse.action.node.as_ref().map(|node| node.name.clone()),
-            progress: saved.entry.progress.get(at).copied(),
-        })
-        .collect();
+    // Only the answer about one plan has its orders.
+    let saved = Saved::read(&live, live.ask(|client| client.saved_plan(entry.transition))?)?;
+    let actions = saved.actions()?;
     if json {
         let entry = saved.entry;
         return output::json(&Shown { entry, actions });

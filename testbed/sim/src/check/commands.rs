@@ -155,8 +155,9 @@ impl World {
             let Effect::Event(event) = effect else { continue };
             let What::Released { resource, node } = &event.what else { continue };
             let Some(controller) = &self.machines[machine].controller else { return };
-            let (cib, typed) = (controller.core.cluster().cib(), self.checks.log.command(index));
-            if !typed.as_ref().is_some_and(|typed| asks_for_release(typed, cib, node, resource)) {
+            let (cib, typed) =
+                (controller.core.cluster().cib(), Vec::from_iter(self.checks.log.commands(index)));
+            if !typed.iter().any(|typed| asks_for_release(typed, cib, node, resource)) {
                 self.violate(RULE, format!("{resource} is released on {node} by {typed:?}"));
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::life::Phase;
 use lockstep_model::cluster::status::{self, Offline};
 use lockstep_model::cluster::{Cluster, view};
@@ -156,8 +156,8 @@ impl World {
     }
 
     /// Checks that a controller does not call a node lost which has told it that it leaves.
-    pub(crate) fn check_proposal(&mut self, machine: MachineId, command: &Command) {
-        if let Command::NodeLost { node, incarnation, clean: false } = command
+    pub(crate) fn check_proposal(&mut self, machine: MachineId, decided: &Submission) {
+        if let Command::NodeLost { node, incarnation, clean: false } = &decided.command
             && let Some(record) = self.machines[machine]
                 .controller
                 .as_ref()

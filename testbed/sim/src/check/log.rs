@@ -7,7 +7,9 @@ use lockstep_engine::parse::Rewriter;
 use lockstep_engine::places;
 use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::event::What;
+use lockstep_model::cluster::plans::orders::Order;
 use lockstep_model::controller::Effect;
+use lockstep_model::orders::OrderKey;
 
 use super::super::world::{MachineId, World};
 
@@ -19,6 +21,8 @@ pub(crate) struct LogChecks {
     leaders: BTreeMap<u64, MachineId>,
     /// Entries by index.
     entries: BTreeMap<u64, Bytes>,
+    /// The commands from which leaders have made records.
+    decided: BTreeMap<Bytes, Vec<Submission>>,
     /// The last index that each controller applied.
     applied: BTreeMap<MachineId, u64>,
     /// Events and refusals by index.
@@ -28,8 +32,8 @@ pub(crate) struct LogChecks {
     writers: BTreeMap<MachineId, Rewriter>,
     /// Checksums of the whole state, by index.
     states: BTreeMap<u64, u32>,
-    /// Graphs by transition.
-    graphs: BTreeMap<u64, [u8; 32]>,
+    /// Graphs by build and transition.
+    graphs: BTreeMap<u64, BTreeMap<u64, [u8; 32]>>,
 }
 
 impl LogChecks {
@@ -38,6 +42,7 @@ impl LogChecks {
             compare_every,
             leaders: BTreeMap::new(),
             entries: BTreeMap::new(),
+            decided: BTreeMap::new(),
             applied: BTreeMap::new(),
             effects: BTreeMap::new(),
             cibs: BTreeMap::new(),
@@ -81,12 +86,13 @@ impl LogChecks {
         }
     }
 
-    pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<Bytes> {
+    pub(super) fn give_up_after(&mut self, index: u64, plan: u64) -> Vec<Submission> {
         self.effects.retain(|at, _| *at <= index);
         self.cibs.retain(|at, _| *at <= index);
         self.states.retain(|at, _| *at <= index);
-        self.graphs.retain(|number, _| *number <= plan);
-        self.entries.split_off(&(index + 1)).into_values().collect()
+        self.graphs.values_mut().for_each(|all| all.retain(|number, _| *number <= plan));
+        let lost = self.entries.split_off(&(index + 1)).into_values();
+        lost.filter_map(|data| self.decided.remove(&data)).flatten().collect()
     }
 
     /// Controllers with old disks use their terms again.
@@ -99,14 +105,20 @@ impl LogChecks {
         self.entries.last_key_value().map_or(0, |(index, _)| *index)
     }
 
-    /// All entries that any controller applied.
-    pub(crate) fn entries(&self) -> impl Iterator<Item = &Bytes> {
-        self.entries.values()
+    /// A leader proposes a record of the entry that it has made from these commands.
+    pub(crate) fn proposes(&mut self, data: &Bytes, decided: Vec<Submission>) {
+        self.decided.insert(data.clone(), decided);
     }
 
-    /// The command that controllers have applied at an index.
-    pub(super) fn command(&self, index: u64) -> Option<Command> {
-        Some(Submission::decode(self.entries.get(&index)?).ok()?.command)
+    /// The commands behind the entries after an index.
+    pub(crate) fn decided_after(&self, index: u64) -> impl Iterator<Item = &Submission> {
+        self.entries.range(index + 1..).filter_map(|(_, data)| self.decided.get(data)).flatten()
+    }
+
+    /// The commands behind the entry at an index.
+    pub(crate) fn commands(&self, index: u64) -> impl Iterator<Item = &Command> {
+        let decided = self.entries.get(&index).and_then(|data| self.decided.get(data));
+        decided.into_iter().flatten().map(|it| &it.command)
     }
 
     /// A controller's whole state at an index.
@@ -175,13 +187,14 @@ impl World {
         let Some(controller) = self.machines[machine].controller.as_ref() else {
             return Ok(());
         };
+        let build = self.build_of(machine);
         let log = &mut self.checks.log;
         let replicated =
             effects.iter().filter(|it| matches!(it, Effect::Event(_) | Effect::Answered { .. }));
         let cluster = controller.core.cluster();
         if let Some(transition) = cluster.transition() {
             let (number, digest) = (transition.number, transition.digest);
-            same(&mut log.graphs, number, digest, machine, "graph")?;
+            same(log.graphs.entry(build).or_default(), number, digest, machine, "graph")?;
         }
         same(
             &mut log.effects,
@@ -199,7 +212,24 @@ impl World {
         if index.is_multiple_of(16 * log.compare_every) {
             log.state(machine, index, &cluster.snapshot())?;
         }
+        // Whatever an entry lacks stays different, so a sample finds it.
+        if let Some(draft) = controller.core.idle_draft()
+            && index.is_multiple_of(2 * log.compare_every)
+            && draft.freeze().digest() != cluster.freeze().digest()
+        {
+            return Err(format!("the draft of controller {} differs at {index}", machine + 1));
+        }
         Ok(())
+    }
+
+    /// A leader sends an order. The history has to show it already.
+    pub(crate) fn check_order_is_committed(&mut self, machine: MachineId, key: OrderKey, to: &str) {
+        let Some(controller) = &self.machines[machine].controller else { return };
+        let is_it = |order: &Order| order.action == key.action && order.executor == to;
+        if !controller.core.cluster().orders_of(key.transition).iter().any(is_it) {
+            let what = format!("{to} gets the order {key}, which the log lacks");
+            self.violate("9 (no part contradicts itself)", what);
+        }
     }
 
     /// A controller has taken up a snapshot.

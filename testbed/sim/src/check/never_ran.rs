@@ -84,16 +84,18 @@ impl World {
             return;
         }
         checks.index = index;
-        match self.checks.log.command(index) {
-            Some(Command::Report { node, report, .. }) => {
-                if let Some(at) = self.machine_of(&node)
-                    && self.lack(at, &report.resource) == Some(Lack::Library)
-                {
-                    self.checks.never_ran.doubt(at, &report.resource, Doubt::Error);
+        for command in Vec::from_iter(self.checks.log.commands(index).cloned()) {
+            match command {
+                Command::Report { node, report, .. } => {
+                    if let Some(at) = self.machine_of(&node)
+                        && self.lack(at, &report.resource) == Some(Lack::Library)
+                    {
+                        self.checks.never_ran.doubt(at, &report.resource, Doubt::Error);
+                    }
                 }
+                Command::Cleanup { what } => self.end_doubts(machine, &what),
+                _ => {}
             }
-            Some(Command::Cleanup { what }) => self.end_doubts(machine, &what),
-            _ => {}
         }
     }
 

@@ -161,9 +161,9 @@ impl World {
     /// only waits for its `start-delay` holds no monitor back.
     fn is_at_work(&self, asked: MachineId, resource: &str) -> bool {
         let controller = self.machines[asked].controller.as_ref();
-        let plan = controller.and_then(|controller| controller.core.cluster().transition());
-        plan.is_some_and(|plan| {
-            let actions = plan.under_way().map(|at| plan.action(at));
+        let cluster = controller.map(|controller| controller.core.cluster());
+        cluster.and_then(|it| Some((it, it.transition()?))).is_some_and(|(cluster, plan)| {
+            let actions = cluster.under_way().map(|at| plan.action(at));
             let running = actions.filter(|it| meta(it, "start_delay").is_none_or(|ms| ms == "0"));
             let mut primitives = running.filter_map(|it| it.primitive.as_ref());
             primitives.any(|one| one.id.split(':').next() == Some(resource))

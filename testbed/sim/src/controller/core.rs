@@ -2,7 +2,6 @@
 
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_daemon::host::fabric::FromController;
-use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::event::What;
 use lockstep_model::controller::{Effect, Input, Joined};
 use lockstep_model::orders::{ConnectionId, FENCE, FromExecutor, ToExecutor, Work};
@@ -22,15 +21,7 @@ impl World {
         };
         controller.inbox.extend(measured);
         controller.inbox.extend([Input::Answering { nodes }, Input::Tick]);
-        let late: Vec<u64> = controller
-            .passed_on
-            .iter()
-            .filter(|(_, passed)| passed.until_us < now)
-            .map(|(number, _)| *number)
-            .collect();
-        for number in late {
-            self.passed_on_failed(machine, number, true);
-        }
+        controller.passed_on.retain(|_, passed| now <= passed.until_us);
         self.promote_learners(machine);
         self.take_vote_if_due(machine);
         self.record_new_address(machine);
@@ -101,9 +92,6 @@ impl World {
             let what = format!("controller {}: {rule}", machine + 1);
             self.violate("9 (no part contradicts itself)", what);
         }
-        if is_of_log {
-            self.check_shadow(machine, index.is_some());
-        }
         if let Some(data) = restored {
             self.check_restored(machine, &data);
         }
@@ -122,12 +110,15 @@ impl World {
     pub(super) fn carry_out(&mut self, machine: MachineId, effect: Effect) {
         self.check_unharmed(machine, &effect);
         match effect {
-            Effect::Propose(entry)
-                if matches!(entry.command, Command::Workers { .. }) && self.has_unnamed_workers => {
+            Effect::Propose(record) => self.propose(machine, &record),
+            Effect::Forward(submission) => self.forward(machine, &submission),
+            Effect::Declined { request, .. } if request.controller == machine as u64 + 1 => {
+                self.client_refused(request);
             }
-            Effect::Propose(entry) => {
-                self.check_proposal(machine, &entry.command);
-                self.propose(machine, entry);
+            Effect::Declined { request, why } => self.answer_forwarded(machine, request, Some(why)),
+            Effect::BeyondLimit { order } => {
+                let what = format!("the ledger does not allow the order {order}");
+                self.violate("9 (no part contradicts itself)", what);
             }
             Effect::AskPower(query) => self.ask_for_power(machine, query),
             Effect::TellHealth(report) => self.tell_health(machine, &report),
@@ -218,9 +209,11 @@ impl World {
                 note!(self, "controller {} sees {node} twice", machine + 1);
             }
             Effect::Dispatched { order, key, node } => {
+                self.check_order_is_committed(machine, order, &node);
                 note!(self, "controller {} orders {order} {key} of {node}", machine + 1);
             }
             Effect::Answered { request, outcome, .. } => {
+                self.answer_forwarded(machine, request, None);
                 if request.controller == machine as u64 + 1 {
                     self.client_answered(request, &outcome);
                     self.start_up_hears(machine, request, &outcome);

@@ -2,11 +2,9 @@
 
 use lockstep_consensus::group::{Apply, Effects, Input as GroupInput, Rejection};
 use lockstep_consensus::types::{Members, Role as GroupRole, RoleChange};
-use lockstep_daemon::host::fabric::FromController;
 use lockstep_model::controller::Input;
 
 use super::super::bugs::Bug;
-use super::super::network::{End, Parcel};
 use super::super::world::{Event, MachineId, Part, Process, TICK_US, World, note};
 use super::Open;
 
@@ -125,19 +123,14 @@ impl World {
                 if let Err(what) = what {
                     self.violate("3 (nothing acknowledged is lost)", what);
                 }
-                self.overtake_if_due(machine, &data);
+                self.overtake_if_due(machine, index);
                 let answered = committed.proposal;
                 let Some(controller) = self.controller(machine) else {
                     return;
                 };
-                let answered = answered.and_then(|request| controller.open.remove(&request));
+                answered.and_then(|request| controller.open.remove(&request));
                 if !(skips && index % 97 == 0) {
                     controller.inbox.push_back(Input::Committed { index, data: data.to_vec() });
-                }
-                if let Some(Open::Other(link, number)) = answered {
-                    let refused = None;
-                    let answer = FromController::Proposed { number, refused, is_final: false };
-                    self.send(link, End::Callee, Parcel::FromController(answer));
                 }
             }
             Apply::Members(changed) => {
@@ -174,17 +167,9 @@ impl World {
         let Some(open) = controller.open.remove(&request) else {
             return;
         };
-        let unknown = rejection == Rejection::Unknown;
         match open {
             Open::TakeOver => self.take_over_refused(machine, &rejection),
-            Open::Own(entry) => self.not_proposed(machine, *entry, unknown),
-            // The client must not believe that it had no effect.
-            Open::Other(..) if unknown => {}
-            Open::Other(link, number) => {
-                let refused = Some(rejection.to_string());
-                let answer = FromController::Proposed { number, refused, is_final: false };
-                self.send(link, End::Callee, Parcel::FromController(answer));
-            }
+            Open::Own => self.not_proposed(machine),
         }
     }
 

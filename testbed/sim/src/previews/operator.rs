@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lockstep_daemon::analysis::assessment::OwnFacts;
 use lockstep_daemon::analysis::drill::preview_steps;
 use lockstep_daemon::api::types::{DrillConditions, Preview};
-use lockstep_model::cluster::command::{Cleanup, Command, Lifetime, RequestId, Submission};
+use lockstep_model::cluster::command::{Cleanup, Command, Lifetime, RequestId};
 use lockstep_model::cluster::status;
 use lockstep_model::edit;
 use lockstep_model::operation::{NodeState, Operation, Relocation, Scope, Step, Steps};
@@ -102,7 +102,7 @@ pub(super) fn carry_out(
     steps: &Steps,
     before: &Places,
 ) -> Result<Option<BTreeSet<String>>, Finding> {
-    let logged = world.checks.log.entries().count();
+    let logged = world.checks.log.last();
     let request = take(world, &steps.first());
     let mut interrupted = settle(world, before)?;
     if let Some((hold, leader)) = steps.hold.as_ref().zip(world.leader()) {
@@ -110,8 +110,7 @@ pub(super) fn carry_out(
         take(world, &if runs { Step::Release(hold.clone()) } else { steps.last.clone() });
         interrupted.extend(settle(world, before)?);
     }
-    let next =
-        world.checks.log.entries().nth(logged).and_then(|data| Submission::decode(data).ok());
+    let next = world.checks.log.decided_after(logged).next();
     let was_next = request.is_some() && next.is_some_and(|entry| entry.request == request);
     Ok(was_next.then_some(interrupted))
 }

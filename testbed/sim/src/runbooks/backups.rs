@@ -29,7 +29,6 @@ pub(super) struct Backup {
 /// The work of a controller that has found a restored file. It proposes no plan meanwhile.
 #[derive(Debug, Default)]
 pub(crate) struct StartUp {
-    pub(crate) held_plan: Option<Box<Command>>,
     quorum_since_us: Option<u64>,
     /// The latest proposal of the file, and its time.
     proposed: Option<(RequestId, u64)>,
@@ -139,9 +138,8 @@ impl World {
             self.violate(COMMANDS_RULE, what);
         }
         let Some(controller) = self.controller(machine) else { return };
-        if let Some(plan) = controller.start_up.take().and_then(|start_up| start_up.held_plan) {
-            controller.inbox.push_back(Input::NotProposed(*plan));
-        }
+        controller.start_up = None;
+        controller.inbox.push_back(Input::ReleasePlans);
     }
 
     pub(crate) fn start_up(&mut self, machine: MachineId) -> Option<&mut StartUp> {

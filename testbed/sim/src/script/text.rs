@@ -25,7 +25,7 @@ pub(crate) enum ScriptError {
     #[error(transparent)]
     Syntax(#[from] toml::de::Error),
     #[error(
-        "scripts have no mode '{0}': write \"\", \"--mixed\", \"--worn\", \"--grey\", \"--hostile\" or \"--lacking\", and the rest in [cluster]"
+        "scripts have no mode '{0}': write \"\", \"--mixed\", \"--worn\", \"--grey\", \"--hostile\", \"--builds\" or \"--lacking\", and the rest in [cluster]"
     )]
     Mode(String),
     #[error("no bug '{0}' can be planted; `--plant list` names those that can")]
@@ -105,6 +105,7 @@ fn read_mode(options: &str) -> Option<Mode> {
         Mode::Grey,
         Mode::Hostile,
         Mode::Lacking,
+        Mode::Builds,
     ];
     modes.into_iter().find(|mode| mode.options().trim() == options)
 }

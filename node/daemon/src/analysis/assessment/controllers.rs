@@ -211,6 +211,14 @@ pub fn of_controller(status: &Status) -> Vec<Problem> {
                 .advised("restart it: it then copies the state of the others"),
         );
     }
+    for what in &status.set_aside {
+        found.push(
+            Problem::new(Severity::Error, format!("{what} is set aside"))
+                .because("it meets a bug in Lockstep on each controller that has tried it")
+                .helped_by("lockstep report")
+                .advised("the cluster goes on without it. Please send us this:"),
+        );
+    }
     if !status.configured {
         found.push(
             Problem::new(Severity::Notice, "The cluster is new").because("it has no services yet").advised(

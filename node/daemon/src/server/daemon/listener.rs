@@ -346,7 +346,7 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
     let Link { send, mut receive } = link;
     while let Some(message) = receive.recv().await {
         let (group, send) = (about.group.clone(), send.clone());
-        let forwarded = about.forwarded.clone();
+        let (core, forwarded) = (about.core.clone(), about.forwarded.clone());
         let number = match &message {
             ToController::Ask { number, asked } => {
                 let (number, about) = (*number, about.clone());
@@ -363,7 +363,7 @@ async fn attend_controller(link: Link<FromController, ToController>, about: &Abo
         tokio::spawn(async move {
             let outcome = match message {
                 ToController::Propose { entry, .. } => {
-                    proposer::propose_passed_on(group, entry, &forwarded).await
+                    proposer::take_passed_on(&core, &entry, &forwarded).await
                 }
                 ToController::Group { request, .. } => membership::carry_out(&group, request).await,
                 _ => return,
@@ -423,11 +423,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_what_every_controller_understands_is_proposed_for_another_one() {
+    async fn only_a_command_that_the_leader_understands_reaches_its_core() {
         let home = tempfile::tempdir().expect("a folder");
-        let (about, _core, mut events) = controller(home.path()).await;
-        let leads = about.group.wait_for(|status| status.leader == Some(1));
-        leads.await.expect("it runs");
+        let (about, mut core, _events) = controller(home.path()).await;
         let (near, far) = tokio::io::duplex(1 << 10);
         let mut other: Link<ToController, FromController> = Link::new(near, about.heartbeat);
         let link = Link::new(far, about.heartbeat);
@@ -448,14 +446,14 @@ mod tests {
             }
             drop(other);
         };
-        tokio::join!(attend_controller(link, &about), proposes);
-        let first = loop {
-            match events.recv().await.expect("it runs") {
-                Event::Committed(committed) => break committed.data,
-                _ => continue,
-            }
+        let decides = async {
+            let Some(Message::Forwarded(first, reply)) = core.recv().await else {
+                panic!("it is passed on");
+            };
+            assert_eq!(first.encode(), good);
+            reply.send(Ok(1)).expect("it waits");
         };
-        assert_eq!(first, good);
+        tokio::join!(attend_controller(link, &about), proposes, decides);
         about.group.shutdown().await;
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use lockstep_base::clock::Clock;
 use lockstep_engine::parse::Document;
 use lockstep_model::cluster::command::{Command, Epoch, Lifetime};
+use lockstep_model::controller::Input;
 use tokio::sync::watch;
 
 use super::{CoreHandle, Membership};
@@ -109,7 +110,7 @@ impl StartUp {
         if let Some(value) = self.standby {
             self.set_standby(value, &core).await;
         }
-        core.send(Message::ReleasePlans).await;
+        core.send(Message::Input(Input::ReleasePlans)).await;
         self.is_done.send_replace(true);
     }
 

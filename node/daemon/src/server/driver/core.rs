@@ -8,7 +8,7 @@ use lockstep_base::clock::{Clock, thread_time};
 use lockstep_base::moment::Moment;
 use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
 use lockstep_consensus::types::Role;
-use lockstep_model::cluster::command::{Command, Submission};
+use lockstep_model::cluster::command::{Command, RequestId, Signature, Submission};
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::controller::health::{Disk, Measured};
 use lockstep_model::controller::{Controller, Effect, Halt, Input};
@@ -20,7 +20,7 @@ use super::drills::DrillBoard;
 use super::event_log::EventLog;
 use super::freshness::{Freshness, Leadership};
 use super::hand_over;
-use super::handle::{CoreHandle, Message, Reply, SubmitError};
+use super::handle::{CoreHandle, Message, Outgoing, Reply, SubmitError};
 use super::log_lines::{log, warn_of_watchdog, without_quorum};
 use super::metrics::Metrics;
 use super::power::PowerMeter;
@@ -139,7 +139,7 @@ pub(crate) fn start(
         cached: Cached::default(),
         snapshots: Schedule::default(),
         offered_first_cib: false,
-        plans: Plans::Deferred(None),
+        is_starting_up: true,
         alerts,
         inbox: inbox.downgrade(),
     };
@@ -168,20 +168,13 @@ pub(super) struct Milestones {
     pub(super) first_order_us: Option<u64>,
 }
 
-/// Whether this controller may propose plans.
-enum Plans {
-    /// Not before [`Message::ReleasePlans`]. The controller may have asked for one already.
-    Deferred(Option<Box<Command>>),
-    Released,
-}
-
 /// The state of the thread.
 pub(super) struct Core {
     pub(super) about: About,
     pub(super) controller: Controller,
     pub(super) group: Handle,
     pub(super) runtime: tokio::runtime::Handle,
-    proposals: mpsc::Sender<Submission>,
+    proposals: mpsc::Sender<Outgoing>,
     connections: BTreeMap<ConnectionId, mpsc::Sender<FromController>>,
     submissions: Submissions,
     pub(super) metrics: Metrics,
@@ -194,7 +187,8 @@ pub(super) struct Core {
     pub(super) cached: Cached,
     snapshots: Schedule,
     offered_first_cib: bool,
-    plans: Plans,
+    /// Whether the start-up may still give the cluster a configuration.
+    is_starting_up: bool,
     watchdog: Option<SelfFencing>,
     touch: Touch,
     /// Start of this process, in seconds since the epoch.
@@ -223,6 +217,7 @@ impl Core {
                     if let Input::Closed(connection) = &input {
                         self.connections.remove(connection);
                     }
+                    self.is_starting_up &= !matches!(input, Input::ReleasePlans);
                     self.step(input)?;
                 }
                 Message::Opened(connection, executor, send) => {
@@ -230,10 +225,13 @@ impl Core {
                     self.step(Input::Joined { connection, executor })?;
                 }
                 Message::Group(event) => self.group_event(event)?,
-                Message::Submit(command, answer) => self.submit(command, answer),
+                Message::Submit(command, signature, reply) => {
+                    self.submit(command, signature, reply)?
+                }
+                Message::Forwarded(submission, reply) => self.take_forwarded(submission, reply)?,
                 Message::Ask(question) => question(&View::new(&self)),
-                Message::NotProposed(entry, reason) => self.not_proposed(entry, reason)?,
-                Message::InTouch(asked_ms) => self.in_touch(asked_ms),
+                Message::NotForwarded(request, reason) => self.decline(request, reason),
+                Message::InTouch(asked_ms) => self.in_touch(asked_ms)?,
                 Message::Leave(reply) => {
                     self.step(Input::Leave { node: self.about.me.node.clone() })?;
                     drop(reply.send(self.controller.departure().cloned()));
@@ -241,13 +239,6 @@ impl Core {
                 Message::IsWatchdogArmed(reply) => {
                     self.tend_watchdog();
                     let _ = reply.send(self.watchdog.as_ref().is_some_and(SelfFencing::is_armed));
-                }
-                Message::ReleasePlans => {
-                    if let Plans::Deferred(Some(plan)) =
-                        std::mem::replace(&mut self.plans, Plans::Released)
-                    {
-                        self.step(Input::NotProposed(*plan))?;
-                    }
                 }
                 Message::Timers(timers) => {
                     let Timers { node_lost_ms, quorum_lost_ms, .. } = timers;
@@ -266,7 +257,19 @@ impl Core {
 
     fn step(&mut self, input: Input) -> Result<(), Ended> {
         let now = self.about.clock.moment();
+        let (began, planned) = (self.about.clock.elapsed(), self.controller.computed_plan());
+        let (is_record, is_snapshot) =
+            (matches!(input, Input::Committed { .. }), matches!(input, Input::Restore { .. }));
         let effects = self.controller.step(now, input).map_err(|error| error.to_string())?;
+        let took = self.about.clock.elapsed().saturating_sub(began);
+        // A leader computes a plan before its record, and the others with it.
+        let has_planned = self.controller.computed_plan() > planned && !is_snapshot;
+        if has_planned {
+            self.metrics.planning.add(took);
+        }
+        if has_planned || is_record {
+            self.snapshots.add(took);
+        }
         for effect in effects {
             self.carry_out(effect);
         }
@@ -281,7 +284,7 @@ impl Core {
             self.milestones.in_charge_since_us.get_or_insert(now_us);
         }
         if self.controller.is_in_charge() && !self.controller.cluster().is_configured() {
-            self.give_first_cib();
+            self.give_first_cib()?;
         }
         Ok(())
     }
@@ -295,32 +298,22 @@ impl Core {
     }
 
     /// Resets the watchdog's timer, if the cluster trusts this node.
-    fn in_touch(&mut self, asked_ms: u64) {
+    fn in_touch(&mut self, asked_ms: u64) -> Result<(), Ended> {
         let Some(watchdog) = &mut self.watchdog else {
-            return;
+            return Ok(());
         };
-        match watchdog.in_touch(&self.controller, asked_ms) {
-            Ok(commands) => {
-                let at = self.now().at;
-                for command in commands {
-                    self.propose(Submission::new(at, command));
-                }
-            }
-            Err(error) => warn_of_watchdog(Err(error)),
-        }
+        let commands = watchdog.in_touch(&self.controller, asked_ms).unwrap_or_else(|error| {
+            warn_of_watchdog(Err(error));
+            Vec::new()
+        });
+        commands.into_iter().try_for_each(|command| self.submit_own(command))
     }
 
     fn group_event(&mut self, event: GroupEvent) -> Result<(), Ended> {
         match event {
             GroupEvent::Committed(committed) => {
                 let index = committed.index;
-                let (began, planned) = (self.about.clock.elapsed(), self.metrics.planned);
                 self.step(Input::Committed { index, data: committed.data.to_vec() })?;
-                let took = self.about.clock.elapsed().saturating_sub(began);
-                self.snapshots.add(took);
-                if self.metrics.planned > planned {
-                    self.metrics.planning.add(took);
-                }
                 self.news.send_replace(index);
                 self.snapshot_if_due(index);
                 Ok(())
@@ -377,7 +370,13 @@ impl Core {
 
     fn carry_out(&mut self, effect: Effect) {
         match effect {
-            Effect::Propose(entry) => self.propose(entry),
+            Effect::Propose(record) => self.send_out(Outgoing::ToLog(record)),
+            Effect::Forward(submission) => self.send_out(Outgoing::ToLeader(submission)),
+            Effect::Declined { request, why } => self.decline(request, why.to_owned()),
+            Effect::BeyondLimit { order } => tracing::error!(
+                %order,
+                "the leader has ordered one instance too many: please send a `lockstep report`"
+            ),
             Effect::Tell { connection, message } => {
                 let message = FromController::Executor(message);
                 let sent =
@@ -451,7 +450,8 @@ impl Core {
             }
             Effect::Answered { request, index, outcome } => {
                 let answer = outcome.map(|()| index).map_err(SubmitError::Refused);
-                if let Some(since) = self.submissions.answer(request, answer) {
+                let since = self.submissions.answer(request, answer);
+                if let Some(since) = since.filter(|_| request.controller == self.about.me.id) {
                     let took = self.about.clock.elapsed().saturating_sub(since);
                     self.metrics.changing.add(took);
                 }
@@ -472,60 +472,69 @@ impl Core {
         self.events.add(event);
     }
 
-    fn propose(&mut self, entry: Submission) {
-        if let Plans::Deferred(plan) = &mut self.plans
-            && entry.command.is_plan()
-        {
-            *plan = Some(Box::new(entry.command));
-            return;
-        }
-        let Err(error) = self.proposals.try_send(entry) else {
+    fn send_out(&mut self, outgoing: Outgoing) {
+        let Err(error) = self.proposals.try_send(outgoing) else {
             return;
         };
         // The queue is closed while the controller ends.
         if !self.proposals.is_closed() {
             tracing::warn!("too many proposals are queued");
         }
-        let Submission { request, command, .. } = error.into_inner();
-        if let Some(request) = request {
-            let too_many = SubmitError::NotProposed("too many requests are queued".into());
-            self.submissions.answer(request, Err(too_many));
-        } else {
-            // The controller only notes that it has to propose this again.
-            let _ = self.controller.step(self.about.clock.moment(), Input::NotProposed(command));
+        match error.into_inner() {
+            Outgoing::ToLog(_) => {
+                let effects = self.controller.step(self.about.clock.moment(), Input::NotProposed);
+                effects.into_iter().flatten().for_each(|effect| self.carry_out(effect));
+            }
+            Outgoing::ToLeader(submission) => {
+                if let Some(request) = submission.request {
+                    self.decline(request, "too many requests are queued".into());
+                }
+            }
         }
     }
 
-    fn submit(&mut self, command: Command, reply: Reply) {
+    fn submit(
+        &mut self,
+        command: Command,
+        signature: Signature,
+        reply: Reply,
+    ) -> Result<(), Ended> {
         let request = self.submissions.add(reply, self.about.clock.elapsed());
-        let at = self.now().at;
-        self.propose(Submission { at, request: Some(request), command });
+        let submission = Submission::request(self.now().at, request, command);
+        self.step(Input::Submit(Box::new(Submission { signature, ..submission })))
     }
 
-    fn not_proposed(&mut self, entry: Submission, reason: String) -> Result<(), Ended> {
-        let Some(request) = entry.request else {
-            return self.step(Input::NotProposed(entry.command));
-        };
+    /// Submits a command for which no client waits.
+    fn submit_own(&mut self, command: Command) -> Result<(), Ended> {
+        self.step(Input::Submit(Box::new(Submission::new(self.now().at, command))))
+    }
+
+    fn take_forwarded(&mut self, submission: Box<Submission>, reply: Reply) -> Result<(), Ended> {
+        match submission.request {
+            Some(request) => self.submissions.remember(request, reply, self.about.clock.elapsed()),
+            // Its sender repeats it until the log has it.
+            None => drop(reply.send(Ok(0))),
+        }
+        self.step(Input::Forwarded(submission))
+    }
+
+    fn decline(&mut self, request: RequestId, reason: String) {
         self.submissions.answer(request, Err(SubmitError::NotProposed(reason)));
-        Ok(())
     }
 
     /// Whether the cluster has a configuration, or is about to get one without an operator. Otherwise no plan follows.
     pub(super) fn will_plan(&self) -> bool {
         self.controller.cluster().is_configured()
-            || matches!(self.plans, Plans::Deferred(_))
+            || self.is_starting_up
             || self.about.config.first_cib.is_some()
     }
 
     /// Gives a new cluster the CIB that its operator provided in a file.
-    fn give_first_cib(&mut self) {
+    fn give_first_cib(&mut self) -> Result<(), Ended> {
         if std::mem::replace(&mut self.offered_first_cib, true) {
-            return;
+            return Ok(());
         }
-        if let Some(command) = first_cib::command(&self.about) {
-            let at = self.now().at;
-            self.propose(Submission::new(at, command));
-        }
+        first_cib::command(&self.about).map_or(Ok(()), |command| self.submit_own(command))
     }
 
     fn snapshot_if_due(&mut self, index: u64) {

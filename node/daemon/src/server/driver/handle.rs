@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use lockstep_consensus::runtime::{Event as GroupEvent, GroupStatus};
 use lockstep_model::cluster::Refusal;
-use lockstep_model::cluster::command::{Command, Submission};
-use lockstep_model::cluster::event::Event;
+use lockstep_model::cluster::command::{Command, RequestId, Signature, Submission};
+use lockstep_model::cluster::event::{Event, What};
+use lockstep_model::cluster::store::Record;
 use lockstep_model::controller::{Departure, Input, Joined};
 use lockstep_model::orders::ConnectionId;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -46,22 +47,29 @@ pub enum SubmitError {
 /// Receives the index at which a command was applied.
 pub(super) type Reply = oneshot::Sender<Result<u64, SubmitError>>;
 
+/// What the core sends to its group.
+pub(crate) enum Outgoing {
+    ToLog(Record),
+    ToLeader(Box<Submission>),
+}
+
 /// Messages to the core's thread.
 pub(crate) enum Message {
     Input(Input),
     Group(GroupEvent),
     /// An executor has connected; the last field takes messages for it.
     Opened(ConnectionId, Joined, mpsc::Sender<FromController>),
-    Submit(Command, Reply),
+    Submit(Command, Signature, Reply),
+    /// Another controller has passed a command on.
+    Forwarded(Box<Submission>, Reply),
     Ask(Box<dyn FnOnce(&View<'_>) + Send>),
-    NotProposed(Submission, String),
+    /// A request has not reached the leader, for this reason.
+    NotForwarded(RequestId, String),
     /// This controller has applied everything that was committed at this time, in milliseconds by
     /// its clock.
     InTouch(u64),
     /// The timers have changed.
     Timers(Timers),
-    /// The start-up has applied everything that the next plan must respect.
-    ReleasePlans,
     /// This node is to leave. The answer says how far it is.
     Leave(oneshot::Sender<Option<Departure>>),
     /// Asks whether the machine is reset if this process ends now.
@@ -77,7 +85,7 @@ pub struct CoreHandle {
     /// Whether this node has begun to leave.
     pub(super) leaving: watch::Receiver<bool>,
     /// Taken once, by the proposer.
-    pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Submission>>>>,
+    pub(super) proposals: Arc<Mutex<Option<mpsc::Receiver<Outgoing>>>>,
     pub(super) freshness: Freshness,
     pub(super) silence: Silence,
     pub(super) drills: DrillBoard,
@@ -127,7 +135,7 @@ impl CoreHandle {
         }
     }
 
-    pub(super) fn take_proposals(&self) -> Option<mpsc::Receiver<Submission>> {
+    pub(super) fn take_proposals(&self) -> Option<mpsc::Receiver<Outgoing>> {
         self.proposals.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
@@ -166,10 +174,19 @@ impl CoreHandle {
     /// Has a command applied, through the leader if necessary. Returns the index at which it was
     /// applied here.
     pub async fn submit(&self, command: Command) -> Result<u64, SubmitError> {
+        self.submit_signed(command, Signature::default()).await
+    }
+
+    /// The same for a change whose author or message the history keeps.
+    pub(crate) async fn submit_signed(
+        &self,
+        command: Command,
+        signature: Signature,
+    ) -> Result<u64, SubmitError> {
         let attempts = async {
             loop {
                 let (reply, answer) = oneshot::channel();
-                let message = Message::Submit(command.clone(), reply);
+                let message = Message::Submit(command.clone(), signature.clone(), reply);
                 if self.inbox.send(message).await.is_err() {
                     return Err(SubmitError::Stopping);
                 }
@@ -187,10 +204,23 @@ impl CoreHandle {
         tokio::time::timeout(SUBMIT_TIME, attempts).await.unwrap_or(Err(SubmitError::Slow))
     }
 
+    /// Decides about a command of another controller, if this one leads.
+    pub(super) async fn take_forwarded(&self, submission: Submission) -> Result<u64, SubmitError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(Message::Forwarded(Box::new(submission), reply)).await;
+        let answer = tokio::time::timeout(SUBMIT_TIME, answer).await;
+        answer.map_err(|_| SubmitError::Slow)?.map_err(|_| SubmitError::Stopping)?
+    }
+
     /// Waits until this controller has applied everything that is committed now, so that the next
     /// answer is up to date. Otherwise returns why it is out of date, and since when.
     pub(crate) async fn behind(&self, asker: Asker) -> Option<Behind> {
         self.freshness.behind(asker).await
+    }
+
+    /// The node of this controller.
+    pub(crate) fn node(&self) -> &str {
+        &self.freshness.node
     }
 
     /// The consensus group, as this controller knows it.
@@ -220,9 +250,11 @@ impl CoreHandle {
         self.news.clone()
     }
 
-    /// The events of one log entry.
+    /// What the request with this index has caused.
     pub fn events_at(&self, index: u64) -> Vec<Event> {
-        self.events.at(index)
+        let mut events = self.events.at(index);
+        events.retain(|event| !matches!(event.what, What::Signed { .. }));
+        events
     }
 
     /// The events after an index, and the index up to which the answer is complete.

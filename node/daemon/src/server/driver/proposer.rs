@@ -1,13 +1,11 @@
-//! Adds proposals to the log, through the leader if necessary.
+//! Adds a leader's records to the log, and passes commands on to the leader.
 //!
-//! A controller keeps a connection to every other one. Proposals keep their order as long as none
-//! is refused.
+//! A controller keeps a connection to every other one.
 
 use std::collections::BTreeMap;
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::Poll;
 use std::time::Duration;
 
 use lockstep_base::clock::Clock;
@@ -16,12 +14,14 @@ use lockstep_consensus::runtime::{GroupStatus, Handle, ProposeError};
 use lockstep_consensus::tls::{Credentials, member_name};
 use lockstep_consensus::types::NodeId;
 use lockstep_model::cluster::command::Submission;
+use lockstep_model::cluster::store::Record;
+use lockstep_model::controller::Input;
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 
 use super::Silence;
-use super::handle::{CoreHandle, Message};
+use super::handle::{CoreHandle, Message, Outgoing, SubmitError};
 use super::links::{self, Links};
 use super::withdrawal::{Forwarded, WITHDRAWN};
 use crate::host::fabric::address_book::ANNOUNCEMENT;
@@ -61,65 +61,69 @@ impl From<ProposeError> for NotProposed {
 /// The pending result of a proposal.
 type Outcome = Pin<Box<dyn Future<Output = Result<(), NotProposed>> + Send>>;
 
-/// Takes the core's proposals.
+/// Takes what the core sends out.
 pub(crate) async fn run(me: u64, group: Handle, forwarder: Forwarder, core: CoreHandle) {
     let Some(mut proposals) = core.take_proposals() else {
         return;
     };
-    while let Some(entry) = proposals.recv().await {
-        let bytes = entry.encode();
-        let GroupStatus { leader, term, .. } = group.status();
-        let withdrawal = entry.request.map(|request| Withdrawal { term, request });
-        let mut outcome: Outcome = match leader {
-            Some(leader) if leader != me => forwarder.pass_on(leader, bytes, withdrawal),
-            _ => Box::pin(propose(group.clone(), bytes)),
-        };
-        // Submitting happens here, to keep the order; waiting for the commit happens in the
-        // background.
-        let first = poll_fn(|context| Poll::Ready(outcome.as_mut().poll(context))).await;
-        let core = core.clone();
-        tokio::spawn(async move {
-            let outcome = match first {
-                Poll::Ready(outcome) => outcome,
-                Poll::Pending => outcome.await,
-            };
-            let reason = match outcome {
-                Ok(()) => return,
-                // The sender keeps waiting, because it may still be applied. The core's own
-                // proposals can be repeated without harm.
-                Err(NotProposed::Unknown(_)) if entry.request.is_some() => return,
-                Err(
-                    NotProposed::Refused(reason)
-                    | NotProposed::Invalid(reason)
-                    | NotProposed::Unknown(reason),
-                ) => reason,
-            };
-            core.send(Message::NotProposed(entry, reason)).await;
-        });
+    while let Some(outgoing) = proposals.recv().await {
+        match outgoing {
+            Outgoing::ToLog(record) => {
+                drop(tokio::spawn(propose(group.clone(), record, core.clone())))
+            }
+            Outgoing::ToLeader(submission) => {
+                let (GroupStatus { leader, term, .. }, request) =
+                    (group.status(), submission.request);
+                let withdrawal = request.map(|request| Withdrawal { term, request });
+                // It is sent here, to keep the order.
+                let outcome = match leader.filter(|leader| *leader != me) {
+                    Some(leader) => forwarder.pass_on(leader, submission.encode(), withdrawal),
+                    None => {
+                        Box::pin(async { Err(NotProposed::Refused("there is no leader".into())) })
+                    }
+                };
+                let core = core.clone();
+                tokio::spawn(async move {
+                    // After an unknown outcome, the client keeps waiting for the log.
+                    if let Err(NotProposed::Refused(reason) | NotProposed::Invalid(reason)) =
+                        outcome.await
+                        && let Some(request) = request
+                    {
+                        core.send(Message::NotForwarded(request, reason)).await;
+                    }
+                });
+            }
+        }
     }
 }
 
-/// Proposes to this controller's own group.
-pub(super) async fn propose(group: Handle, bytes: Vec<u8>) -> Result<(), NotProposed> {
-    group.propose(bytes).await?;
-    Ok(())
+/// Proposes a record to this controller's own group. The core has only one under way.
+async fn propose(group: Handle, record: Record, core: CoreHandle) {
+    // The published term may lag behind the core's.
+    let is_late = group.status().term > record.term();
+    if !is_late && group.propose(record.encode()).await.is_err() {
+        core.send(Message::Input(Input::NotProposed)).await;
+    }
 }
 
-/// Proposes what another controller forwarded. An invalid entry in the log would stop every
-/// controller that reads it, now and at each start.
-pub(crate) async fn propose_passed_on(
-    group: Handle,
-    bytes: Vec<u8>,
+/// Has the core decide about what another controller has forwarded.
+pub(crate) async fn take_passed_on(
+    core: &CoreHandle,
+    bytes: &[u8],
     forwarded: &Forwarded,
 ) -> Result<(), NotProposed> {
-    let Ok(entry) = Submission::decode(&bytes) else {
-        let reason = "the leader does not understand the proposal".to_owned();
-        return Err(NotProposed::Invalid(reason));
+    let Ok(submission) = Submission::decode(bytes) else {
+        return Err(NotProposed::Invalid("the leader does not understand the command".to_owned()));
     };
-    if entry.request.is_some_and(|request| !forwarded.admits(request)) {
-        return Err(NotProposed::Refused("the proposal was withdrawn".into()));
+    if submission.request.is_some_and(|request| !forwarded.admits(request)) {
+        return Err(NotProposed::Refused("the command was withdrawn".into()));
     }
-    propose(group, bytes).await
+    match core.take_forwarded(submission).await {
+        // The log tells the sender what was decided.
+        Ok(_) | Err(SubmitError::Refused(_)) => Ok(()),
+        Err(SubmitError::NotProposed(reason)) => Err(NotProposed::Refused(reason)),
+        Err(error) => Err(NotProposed::Unknown(error.to_string())),
+    }
 }
 
 /// Those who wait for answers, by the numbers of their requests.

@@ -212,6 +212,7 @@ impl<'c> View<'c> {
             );
             (*controller, text)
         });
+        let set_aside = cluster.panics(self.now().at).filter(|panic| panic.is_set_aside);
         Status {
             cluster: self.core.about.cluster_name.clone(),
             controller: self.controller(),
@@ -227,6 +228,7 @@ impl<'c> View<'c> {
             plan: cluster.transition().map(|transition| self.plan(transition)),
             wanted: cluster.wanted().filter(|_| self.core.will_plan()).map(str::to_owned),
             diverged: diverged.collect(),
+            set_aside: set_aside.map(|panic| panic.what.clone()).collect(),
             fencing: cluster.fencings().iter().map(Into::into).collect(),
             behind: None,
             no_quorum: self.no_quorum(),
@@ -405,7 +407,7 @@ impl<'c> View<'c> {
     /// The earliest time at which each action could begin: when the last action before it ended, or
     /// when the plan was made.
     fn begun(&self, transition: &Transition) -> BTreeMap<u32, i64> {
-        let under_way: Vec<u32> = transition.under_way().collect();
+        let under_way: Vec<u32> = self.cluster().under_way().collect();
         if under_way.is_empty() {
             return BTreeMap::new();
         }

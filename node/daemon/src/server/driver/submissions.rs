@@ -27,15 +27,20 @@ impl Submissions {
         Self { controller, incarnation, number: 0, waiting: BTreeMap::new() }
     }
 
-    /// Remembers the sender of a command, and returns the id for its log entry.
+    /// Remembers the sender of a command, and returns the id of its request.
     pub(super) fn add(&mut self, reply: Reply, now: Duration) -> RequestId {
-        // Senders that stopped waiting are removed here, so this cannot grow.
-        self.waiting.retain(|_, waiting| !waiting.reply.is_closed());
         self.number += 1;
         let number = self.incarnation.wrapping_add(self.number);
         let request = RequestId { controller: self.controller, number };
-        self.waiting.insert(request, Waiting { reply, since: now });
+        self.remember(request, reply, now);
         request
+    }
+
+    /// The same for a command that has its id already.
+    pub(super) fn remember(&mut self, request: RequestId, reply: Reply, now: Duration) {
+        // Senders that stopped waiting are removed here, so this cannot grow.
+        self.waiting.retain(|_, waiting| !waiting.reply.is_closed());
+        self.waiting.insert(request, Waiting { reply, since: now });
     }
 
     /// Answers the sender. Returns when the command was submitted; `None` if its sender is not known here.

@@ -15,7 +15,7 @@ use lockstep_model::acl::{self, Rights};
 use lockstep_model::cluster::changelog::AGENT;
 use tokio::task::spawn_blocking;
 
-use super::author::{self, Author};
+use super::author::Author;
 use super::guard::Restriction;
 use super::reader::Public;
 use super::server::{MAX_CIB, call, shared, stopping};
@@ -87,11 +87,7 @@ async fn answer_as(
     restricted.map(|node| request.extensions_mut().insert(node));
     // Its executor asks another controller then, or this one again.
     let core = core.without_waiting();
-    let routes = ROUTES
-        .clone()
-        .with_state(core.clone())
-        .layer(from_fn_with_state(core.clone(), author::sign))
-        .layer(from_fn_with_state(core, admit));
+    let routes = ROUTES.clone().with_state(core.clone()).layer(from_fn_with_state(core, admit));
     call(routes, request).await
 }
 

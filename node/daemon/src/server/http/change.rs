@@ -14,7 +14,6 @@ use lockstep_model::edit::is_true;
 use lockstep_model::operation::is_plain_stop;
 use serde::de::DeserializeOwned;
 
-use super::author::Changed;
 use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone};
 use super::restricted;
@@ -213,12 +212,7 @@ pub(super) async fn apply(guarded: &Guarded, command: Command) -> Handled {
     match guarded.submit(command).await {
         Ok(index) => {
             let events: Vec<_> = core.events_at(index).iter().map(EventText::from).collect();
-            let has_changed = !events.is_empty();
-            let mut answer = Json(AppliedAnswer { index, events }).into_response();
-            if has_changed {
-                answer.extensions_mut().insert(Changed(index));
-            }
-            Ok(answer)
+            Ok(Json(AppliedAnswer { index, events }).into_response())
         }
         Err(error) => Err(not_applied(&error, core.is_disk_full()).into()),
     }
@@ -246,6 +240,7 @@ pub(super) fn not_applied(error: &NotDone, is_disk_full: bool) -> Response {
             | Refusal::NotRenamed { .. },
         ) => StatusCode::PRECONDITION_FAILED,
         SubmitError::Refused(Refusal::NotRenamedYet { .. }) => StatusCode::SERVICE_UNAVAILABLE,
+        SubmitError::Refused(Refusal::SetAside) => StatusCode::INTERNAL_SERVER_ERROR,
         SubmitError::Refused(_) => StatusCode::UNPROCESSABLE_ENTITY,
         SubmitError::Slow => StatusCode::GATEWAY_TIMEOUT,
         SubmitError::NotProposed(_) | SubmitError::Stopping => StatusCode::SERVICE_UNAVAILABLE,

@@ -21,7 +21,6 @@ use serde::Deserialize;
 use tokio::task::spawn_blocking;
 use utoipa::IntoParams;
 
-use super::author::Changed;
 use super::change::not_applied;
 use super::error::{ApiError, Handled};
 use super::guard::{Guarded, NotDone, Restriction};
@@ -59,8 +58,7 @@ pub(super) async fn replace(
     Extension(unknown): Extension<Unknown>,
     body: Bytes,
 ) -> Handled {
-    let (answer, changed) = replaced(&guarded, expectation, &unknown, body).await?;
-    Ok((changed.map(Extension), Json(answer)).into_response())
+    Ok(Json(replaced(&guarded, expectation, &unknown, body).await?).into_response())
 }
 
 async fn replaced(
@@ -68,7 +66,7 @@ async fn replaced(
     expectation: Expectation,
     unknown: &Unknown,
     mut body: Bytes,
-) -> Result<(ConfigAnswer, Option<Changed>), ApiError> {
+) -> Result<ConfigAnswer, ApiError> {
     let core = &guarded.core;
     let not_done = |error| ApiError::from(not_applied(&error, core.is_disk_full()));
     let mut expected = expectation.expected.as_deref().map(parse_epoch).transpose()?;
@@ -106,17 +104,13 @@ async fn replaced(
     let cib = ownership::check(core, cib, expectation.force || hides).await?;
     // The answer would tell a user whether a guess at a hidden value is right.
     if !hides && let Some((epoch, index)) = in_force(core, expected, &cib).await {
-        return Ok((ConfigAnswer { epoch: epoch.to_string(), index, notes }, None));
+        return Ok(ConfigAnswer { epoch: epoch.to_string(), index, notes });
     }
-    let index = submit(guarded, expected, cib).await.map_err(not_done)?;
+    let index = submit(&guarded.with_message(expectation.message), expected, cib)
+        .await
+        .map_err(not_done)?;
     let epoch = core.ask(|view| view.cluster().epoch().to_string()).await.ok_or_else(stopping)?;
-    // The change is in force, so the request has succeeded even without its message.
-    if let Some(message) = expectation.message
-        && let Err(error) = core.submit(Command::Annotate { index, message }).await
-    {
-        tracing::warn!(index, %error, "the message of a change is not recorded");
-    }
-    Ok((ConfigAnswer { epoch, index, notes }, Some(Changed(index))))
+    Ok(ConfigAnswer { epoch, index, notes })
 }
 
 pub(super) fn check_message(message: Option<&str>) -> Result<(), ApiError> {

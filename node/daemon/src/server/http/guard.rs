@@ -7,9 +7,10 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use lockstep_engine::parse::Document;
 use lockstep_model::acl::{Denied, Rights};
-use lockstep_model::cluster::command::Command;
+use lockstep_model::cluster::command::{Command, Signature};
 use tokio::task::spawn_blocking;
 
+use super::author::Author;
 use super::review;
 use super::server::problem;
 use crate::server::driver::{CoreHandle, SubmitError};
@@ -21,10 +22,12 @@ pub(super) struct Restriction {
 }
 
 /// The core, as the sender of one request may use it.
+#[derive(Clone)]
 pub(super) struct Guarded {
     pub(super) core: CoreHandle,
     pub(super) restriction: Option<Arc<Restriction>>,
     accepts_fencings: bool,
+    signature: Signature,
 }
 
 /// Why the command of a request had no effect.
@@ -41,15 +44,27 @@ impl FromRequestParts<CoreHandle> for Guarded {
     async fn from_request_parts(parts: &mut Parts, core: &CoreHandle) -> Result<Self, Response> {
         let accepts_fencings = review::accepts_fencings(parts)
             .map_err(|error| problem(error.status(), error.body_text(), None))?;
+        let author = parts.extensions.remove::<Author>().map(|it| it.seen_from(core.node()));
         Ok(Self {
             core: core.clone(),
             restriction: parts.extensions.get().cloned(),
             accepts_fencings,
+            signature: Signature { author, message: None },
         })
     }
 }
 
 impl Guarded {
+    /// The same for a change with a message.
+    pub(super) fn with_message(&self, message: Option<String>) -> Self {
+        Self { signature: Signature { message, ..self.signature.clone() }, ..self.clone() }
+    }
+
+    /// The same for a step that the history need not show.
+    pub(super) fn unsigned(&self) -> Self {
+        Self { signature: Signature::default(), ..self.clone() }
+    }
+
     /// Has a command applied, if the sender may give it. Returns its index.
     pub(super) async fn submit(&self, mut command: Command) -> Result<u64, NotDone> {
         // A confirmation may be what brings the quorum back.
@@ -74,6 +89,6 @@ impl Guarded {
                 return Err(NotDone::Fences(nodes));
             }
         }
-        self.core.submit(command).await.map_err(NotDone::Failed)
+        self.core.submit_signed(command, self.signature.clone()).await.map_err(NotDone::Failed)
     }
 }

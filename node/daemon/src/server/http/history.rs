@@ -9,6 +9,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::event::cut_exit_reason;
 use lockstep_model::cluster::plans::history::{Record, SavedPlan};
+use lockstep_model::cluster::plans::orders::Order;
 use lockstep_model::cluster::plans::transition::Progress;
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -17,7 +18,7 @@ use super::query::{Number, Parameters};
 use super::reader::Public;
 use super::server::{problem, stopping, xml};
 use super::trial::with_engine;
-use crate::api::types::{PlannedGraph, ProgressText, SavedPlanText};
+use crate::api::types::{OrderText, PlannedGraph, ProgressText, SavedPlanText};
 use crate::server::driver::CoreHandle;
 
 /// Selects the parts of the history.
@@ -65,7 +66,8 @@ pub(super) async fn one(State(core): State<CoreHandle>, Number(transition): Numb
     let found = core.ask(move |view| {
         let cluster = view.cluster();
         let plan = cluster.history().record(transition);
-        plan.map(|plan| described(cluster, plan, false))
+        let orders = cluster.orders_of(transition).into_iter().map(Into::into).collect();
+        plan.map(|plan| SavedPlanText { orders, ..described(cluster, plan, false) })
     });
     match found.await {
         Some(Some(plan)) => Json(plan).into_response(),
@@ -212,6 +214,13 @@ pub(crate) fn described(cluster: &Cluster, record: &Record, brief: bool) -> Save
         actions: progress.len(),
         failed: failed.count(),
         progress: told.iter().copied().map(Into::into).collect(),
+        orders: Vec::new(),
+    }
+}
+
+impl From<Order> for OrderText {
+    fn from(Order { action, key, node, executor, progress }: Order) -> Self {
+        Self { action, key, node, executor, progress: progress.into() }
     }
 }
 

@@ -17,7 +17,6 @@ use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::edit::rename::Names;
 use tokio::time::{Instant, sleep};
 
-use super::author::Changed;
 use super::change::{check, not_applied, read};
 use super::configuration::{check_message, parse_epoch};
 use super::error::Handled;
@@ -49,6 +48,7 @@ pub(super) async fn rename(
     check(if all.is_empty() { &[""] } else { &all }, Some(&as_json(0, &names)))?;
     check_message(message.as_deref())?;
     let expected = expected.as_deref().map(parse_epoch).transpose()?;
+    let guarded = guarded.with_message(message.or_else(|| Some(in_words(&names))));
     let (core, until) = (&guarded.core, Instant::now() + PATIENCE);
     let done = loop {
         match attempt(&guarded, (expected, &names), dry_run, until).await {
@@ -61,11 +61,7 @@ pub(super) async fn rename(
         }
     };
     let answer = done.map_err(|error| not_applied(&error, core.is_disk_full()))?;
-    if !dry_run {
-        annotate(core, answer.index, message.unwrap_or_else(|| in_words(&names))).await;
-    }
-    let changed = (!dry_run).then_some(Extension(Changed(answer.index)));
-    Ok((changed, Json(answer)).into_response())
+    Ok(Json(answer).into_response())
 }
 
 async fn attempt(
@@ -82,7 +78,7 @@ async fn attempt(
     });
     let (tried, present, index) = checked.await.ok_or_else(stopping)?.map_err(refused)?;
     let trial = NameTrial { id: Clock::start().unix_us(), names: names.clone() };
-    let answered = try_names(guarded, &trial, &tried, until).await;
+    let answered = try_names(&guarded.unsigned(), &trial, &tried, until).await;
     for (node, name) in tried.keys().flat_map(|node| [(node, TRIAL), (node, TRIED)]) {
         // What stays behind does no harm: each trial has its own id.
         if core.submit(hold(node, name, None)).await.is_err() {
@@ -153,12 +149,6 @@ fn in_words(names: &Names) -> String {
     let all = Vec::from_iter(names.iter().map(|(old, new)| format!("{old} to {new}")));
     let message = Some(format!("renamed {}", listed(&all))).filter(|it| it.len() <= MAX_MESSAGE);
     message.unwrap_or_else(|| format!("renamed {} resources", all.len()))
-}
-
-async fn annotate(core: &CoreHandle, index: u64, message: String) {
-    if let Err(error) = core.submit(Command::Annotate { index, message }).await {
-        tracing::warn!(index, %error, "the message of a change is not recorded");
-    }
 }
 
 fn as_json(id: u64, names: &Names) -> String {

@@ -9,15 +9,14 @@ use lockstep_model::cluster::command::{Command, RolloutJob, RolloutStep};
 use lockstep_model::cluster::rollout::Rollout;
 use lockstep_model::cluster::{Cluster, status};
 
-use super::author::Changed;
-use super::change::{check, not_applied, read};
+use super::change::{apply, check, read};
 use super::error::{ApiError, Handled};
 use super::guard::Guarded;
 use super::server::{problem, stopping};
 use super::trial::with_engine;
 use super::unknown::Unknown;
 use crate::analysis::rollout::{self, Next, missing_hook};
-use crate::api::types::{AppliedAnswer, EventText, RestartProgress, RestartRequest, RestartTurn};
+use crate::api::types::{AppliedAnswer, RestartProgress, RestartRequest, RestartTurn};
 use crate::server::driver::CoreHandle;
 
 /// Restart all machines, one after the other
@@ -36,7 +35,7 @@ pub(super) async fn request_restart(
         check_hook(&guarded.core, hook).await?;
     }
     match guarded.core.ask(|view| command(request, view.cluster())).await {
-        Some(Ok(Some(command))) => submit(&guarded, command).await,
+        Some(Ok(Some(command))) => apply(&guarded, command).await,
         Some(Ok(None)) => Ok(Json(AppliedAnswer { index: 0, events: Vec::new() }).into_response()),
         Some(Err(why)) => Err(problem(StatusCode::CONFLICT, why, None).into()),
         None => Err(stopping().into()),
@@ -55,14 +54,6 @@ async fn check_hook(core: &CoreHandle, hook: String) -> Result<(), ApiError> {
         return Err(problem(StatusCode::NOT_FOUND, missing_hook(&hook, &node), None).into());
     }
     Ok(())
-}
-
-/// The request is signed even if it causes no event, so that the history names its author.
-async fn submit(guarded: &Guarded, command: Command) -> Handled {
-    let (core, submitted) = (&guarded.core, guarded.submit(command).await);
-    let index = submitted.map_err(|error| not_applied(&error, core.is_disk_full()))?;
-    let events = core.events_at(index).iter().map(EventText::from).collect();
-    Ok((Extension(Changed(index)), Json(AppliedAnswer { index, events })).into_response())
 }
 
 /// The machines of a rolling restart.

@@ -132,6 +132,7 @@ fn shown(mut status: Status, view: &Document, all: bool) -> Status {
     }
     status.fencing.clear();
     status.diverged.clear();
+    status.set_aside.fill("an input".to_owned());
     status.versions.clear();
     status.wanted = status.wanted.map(|_| "something happened".to_owned());
     if let Some(plan) = &mut status.plan {

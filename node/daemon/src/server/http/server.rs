@@ -26,8 +26,8 @@ use super::query::Parameters;
 use super::reader::{Public, Reader};
 use super::turns::Turn;
 use super::{
-    Login, author, caller, change, configuration, description, drill, history, login, members,
-    metrics, page, plan, stream, threads, trial, unknown,
+    Login, caller, change, configuration, description, drill, history, login, members, metrics,
+    page, plan, stream, threads, trial, unknown,
 };
 use crate::api::connections::{self, Admitted, MAX_CONNECTIONS};
 use crate::api::socket::ApiSocket;
@@ -108,7 +108,6 @@ fn routes(core: CoreHandle, membership: Membership, more: Router) -> Router {
         .merge(page::routes())
         .merge(more)
         .layer(from_fn(unknown::notice))
-        .layer(from_fn_with_state(core.clone(), author::sign))
         .layer(from_fn_with_state(core.clone(), say_if_behind))
         .fallback(async || problem(StatusCode::NOT_FOUND, "unknown path", None))
         .method_not_allowed_fallback(async || {

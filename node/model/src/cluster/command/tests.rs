@@ -12,7 +12,7 @@ fn a_newer_entry_stops_a_controller_and_says_so() {
     let mut bytes = entry(Command::ConfirmFenced { node: "n1".into() }).encode();
     bytes[..2].copy_from_slice(&(VERSION + 1).to_le_bytes());
     let error = Submission::decode(&bytes).unwrap_err();
-    assert!(matches!(error, EntryError::Newer { found } if found == VERSION + 1));
+    assert!(matches!(error, FormatError::Newer { found } if found == VERSION + 1));
     assert!(error.to_string().contains("upgrade"), "{error}");
 }
 
@@ -20,21 +20,19 @@ fn a_newer_entry_stops_a_controller_and_says_so() {
 fn what_is_too_short_or_too_long_is_no_entry() {
     let whole = entry(Command::Lead { controller: 1, term: 1 }).encode();
     for short in [&[][..], &[1]] {
-        assert!(matches!(Submission::decode(short), Err(EntryError::Short)));
+        assert!(matches!(Submission::decode(short), Err(FormatError::Short)));
     }
     let long = [&whole[..], &[0]].concat();
     let cut = &whole[..whole.len() - 1];
     for bytes in [&long, cut] {
         let decoded = Submission::decode(bytes);
-        assert!(matches!(decoded, Err(EntryError::Malformed(_))));
+        assert!(matches!(decoded, Err(FormatError::Malformed(_))));
     }
 }
 
-/// Groups of mixed versions read each other's entries, and a controller that is upgraded reads what
-/// it wrote before. A change of an entry's contents fails here, and has to give the new format a
-/// version of its own.
+/// Controllers of mixed versions pass commands on to each other. A change that fails here needs a version of its own.
 #[test]
-fn what_an_entry_looks_like_in_the_log_has_not_changed() {
+fn the_bytes_of_a_submission_have_not_changed() {
     let outcome = Outcome {
         output: "o".into(),
         began_at: 7,
@@ -55,8 +53,8 @@ fn what_an_entry_looks_like_in_the_log_has_not_changed() {
     let report = Command::Report { node: "n1".into(), journal: 2, report };
     let plan = Command::Plan { transition: 1, utc_offset: -60 };
     for (command, known) in [
-        (report, "020003026e3102030405010264620573746172740602000172016f0e080901010170"),
-        (plan, "0200060177"),
+        (report, "020000000003026e3102030405010264620573746172740602000172016f0e080901010170"),
+        (plan, "0200000000060177"),
     ] {
         let bytes = entry(command).encode();
         assert_eq!(hex::encode(&bytes[2..]), known);

@@ -25,7 +25,6 @@ use crate::cluster::nodes::journals::LatestServices;
 use crate::cluster::nodes::old_log::LogAge;
 use crate::cluster::nodes::removal::Removal;
 use crate::cluster::nodes::renames::Renames;
-use crate::cluster::plans::agreement::Agreement;
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::dependence::Input;
 use crate::cluster::plans::history::{Endings, History};
@@ -54,7 +53,7 @@ struct Layout5 {
     planned: u64,
     wanted: Option<String>,
     fencing_failures: BTreeMap<String, u32>,
-    agreement: Agreement,
+    _agreement: OldAgreement,
     history: History,
     endings: Endings,
     fencings: Fencings,
@@ -63,6 +62,10 @@ struct Layout5 {
     joined_after: BTreeMap<String, u64>,
     _last_plan_by_level: BTreeMap<u16, u64>,
 }
+
+/// The digests by plan and controller, and the controllers that have diverged.
+type OldAgreement =
+    (BTreeMap<u64, BTreeMap<u64, (u64, Digest)>>, BTreeMap<u64, (u64, u64, Digest, Digest)>);
 
 /// The number of a plan, its digest, its progress, and why it was abandoned.
 type OldPlan = (u64, Digest, Vec<Progress>, Option<String>);
@@ -144,6 +147,7 @@ pub(super) fn restore(
         name: five.name,
         voters: five.voters,
         index: five.index,
+        cursor: Default::default(),
         leadership: five.leadership,
         versions: five.versions,
         cib: five.cib,
@@ -152,9 +156,10 @@ pub(super) fn restore(
         open_plans: Default::default(),
         planned: five.planned,
         wanted: five.wanted,
-        agreement: five.agreement,
+        agreement: Default::default(),
         history: five.history,
         endings: five.endings,
+        orders: Default::default(),
         records: five.records,
         lives: eight.lives,
         latest_services: eight.latest_services,
@@ -177,6 +182,7 @@ pub(super) fn restore(
         rollout: seven.rollout,
         rotation: eight.rotation,
         ticket_holders: eight.ticket_holders,
+        panics: Default::default(),
     };
     let mut cluster = Cluster::of_saved(name, saved, policy)?;
     cluster.nodes.remote = cluster.cib.remote_nodes_in_force();

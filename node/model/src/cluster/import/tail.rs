@@ -9,6 +9,7 @@ use std::sync::Arc;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::task::Task;
 
+use super::commands::OldEntry;
 use super::handover::Departures;
 use super::{ImportError, OldLog, commands, early, layouts};
 use crate::cluster::Cluster;
@@ -43,12 +44,18 @@ struct Evidence {
 }
 
 impl Evidence {
-    fn of(tail: &[(u64, Step<Submission>)]) -> Self {
+    fn of(tail: &[(u64, Step<(i64, OldEntry)>)]) -> Self {
         let (mut evidence, mut proposed) = (Self::default(), BTreeMap::new());
         for (at, step) in tail {
-            let Step::Entry(entry) = step else { continue };
-            match &entry.command {
-                Command::Sign { index, .. } => _ = evidence.accepted.insert(*index),
+            let command = match step {
+                Step::Entry((_, OldEntry::Command(command))) => command,
+                Step::Entry((_, OldEntry::Sign { index, .. })) => {
+                    evidence.accepted.insert(*index);
+                    continue;
+                }
+                _ => continue,
+            };
+            match &**command {
                 Command::Plan { transition, .. } | Command::Overtake { transition, .. } => {
                     proposed.insert(*transition, *at);
                 }
@@ -106,8 +113,11 @@ impl Replay {
             replay.drop_later_state();
             let level = replay.level();
             match step {
-                Step::Voters(voters) => drop(replay.cluster.set_voters(index, voters)),
-                Step::Entry(entry) => replay.apply(index, entry),
+                Step::Voters(voters) => {
+                    replay.cluster.set_voters(index, voters);
+                    replay.cluster.raise_level();
+                }
+                Step::Entry((at, entry)) => replay.take(index, at, entry),
             }
             replay.derive_state(level, replay.level());
         }
@@ -132,7 +142,23 @@ impl Replay {
         }
     }
 
-    fn apply(&mut self, index: u64, Submission { mut at, mut command, .. }: Submission) {
+    fn take(&mut self, index: u64, at: i64, entry: OldEntry) {
+        self.cluster.index = index;
+        if !matches!(entry, OldEntry::Command(_)) {
+            self.cluster.cib.time = self.cluster.cib.time.max(at);
+        }
+        match entry {
+            OldEntry::Command(command) => self.apply(index, at, *command),
+            OldEntry::Sign { index: change, user, node } => {
+                self.cluster.changelog.sign(change, &user, &node);
+                let what = What::Signed { index: change, user, node };
+                self.events.push(Event { index, at: self.cluster.cib.time, what });
+            }
+            OldEntry::Annotate { index, message } => self.cluster.annotate(index, message),
+        }
+    }
+
+    fn apply(&mut self, index: u64, mut at: i64, mut command: Command) {
         let (level, planned) = (self.level(), self.cluster.plans.planned);
         if level < WITH_LIVES {
             // The time never went back.
@@ -144,7 +170,6 @@ impl Replay {
         self.prepare(&mut command, is_accepted);
         let entry = Submission::new(at, command);
         let mut news = Vec::new();
-        self.cluster.index = index;
         if level < WITH_LIVES {
             early::apply(&mut self.cluster, entry, &mut news);
         } else if !early::apply_as_today(&mut self.cluster, entry.clone(), &mut news) && is_accepted

@@ -12,8 +12,9 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::changelog::Change;
-use crate::cluster::command::{Command, Submission, VERSION};
+use crate::cluster::command::VERSION;
 use crate::cluster::plans::history::SavedPlan;
+use crate::cluster::store::Record;
 use crate::cluster::{attributes, status};
 use crate::policy::Engine;
 
@@ -117,11 +118,11 @@ fn stored() -> PathBuf {
 
 /// An entry of level 2 that says who leads.
 fn old_entry() -> Vec<u8> {
-    [&[2, 0], &new_entry()[2..]].concat()
+    vec![2, 0, 0, 0, 0, 2, 9]
 }
 
 fn new_entry() -> Vec<u8> {
-    Submission::new(0, Command::Lead { controller: 2, term: 9 }).encode()
+    Record::lead(9).encode()
 }
 
 /// Imports a log. Returns the facts that differ from those of 0.1.6, and the wrong inputs.

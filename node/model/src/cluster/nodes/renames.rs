@@ -22,7 +22,7 @@ pub(in crate::cluster) type Renames = BTreeMap<String, VecDeque<Rename>>;
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::cluster) struct Rename {
     /// The log index of its entry.
-    index: u64,
+    pub(in crate::cluster) index: u64,
     old: String,
     new: String,
 }

@@ -1,9 +1,8 @@
 //! Compares the graphs that the controllers computed.
 //!
-//! Every controller reports the digest of each graph. The majority's digest is right, and a
-//! controller with another one has diverged: because of a bug, bad memory, or a program that
-//! decides differently. It cannot lead until it has been
-//! restarted and agrees again.
+//! Every controller reports the digest of each graph. One that differs from a majority with the same program has
+//! diverged, because of a bug or bad memory. It cannot lead until it has been restarted and agrees again. Another program
+//! may have another graph.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +23,9 @@ pub struct Agreement {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::cluster) struct Reported {
-    incarnation: u64,
-    digest: Digest,
+    pub(in crate::cluster) incarnation: u64,
+    pub(in crate::cluster) build: u64,
+    pub(in crate::cluster) digest: Digest,
 }
 
 /// A controller that computed another graph than the majority.
@@ -43,22 +43,23 @@ pub struct Divergence {
 
 impl Agreement {
     /// Records a report. Returns the controllers that have diverged because of it.
-    pub fn report(
+    pub(in crate::cluster) fn report(
         &mut self,
         transition: u64,
         controller: ControllerId,
-        incarnation: u64,
-        digest: Digest,
+        reported: Reported,
         voters: usize,
     ) -> Vec<ControllerId> {
         let reports = self.reports.entry(transition).or_default();
-        reports.insert(controller, Reported { incarnation, digest });
-        let Some(majority) = majority_of(reports, voters) else {
+        reports.insert(controller, reported);
+        let build = reported.build;
+        let alike = || reports.iter().filter(|(_, it)| it.build == build);
+        let Some(majority) = majority_of(alike().map(|(_, it)| it.digest), voters) else {
             self.trim();
             return Vec::new();
         };
         let mut news = Vec::new();
-        for (&controller, reported) in reports.iter() {
+        for (&controller, reported) in alike() {
             let known = self.diverged.get(&controller);
             if reported.digest == majority {
                 // Only a new process can show that it agrees again.
@@ -66,7 +67,7 @@ impl Agreement {
                     self.diverged.remove(&controller);
                 }
             } else if known.is_none() {
-                let Reported { incarnation, digest } = *reported;
+                let Reported { incarnation, digest, .. } = *reported;
                 let divergence = Divergence { transition, incarnation, digest, majority };
                 self.diverged.insert(controller, divergence);
                 news.push(controller);
@@ -101,10 +102,10 @@ impl Agreement {
 }
 
 /// The digest that more than half of all voters computed.
-fn majority_of(reports: &BTreeMap<ControllerId, Reported>, voters: usize) -> Option<Digest> {
+fn majority_of(digests: impl Iterator<Item = Digest>, voters: usize) -> Option<Digest> {
     let mut counts: BTreeMap<Digest, usize> = BTreeMap::new();
-    for reported in reports.values() {
-        *counts.entry(reported.digest).or_default() += 1;
+    for digest in digests {
+        *counts.entry(digest).or_default() += 1;
     }
     counts.into_iter().find(|(_, count)| 2 * count > voters).map(|(digest, _)| digest)
 }

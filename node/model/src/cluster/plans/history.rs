@@ -37,7 +37,7 @@ pub struct SavedPlan {
     pub utc_offset: i32,
     /// The reason for the plan.
     pub reason: String,
-    /// Digest of the graph as computed here; `None` if the engine refused the CIB.
+    /// Digest of the leader's graph; `None` if the engine refused the CIB.
     pub digest: Option<Digest>,
     /// The whole CIB.
     pub cib: Arc<str>,
@@ -161,6 +161,11 @@ impl History {
     pub(in crate::cluster) fn push(&mut self, plan: Record) {
         self.bytes += plan.input.len() as u64;
         self.plans.push_back(plan);
+    }
+
+    /// The head of the latest plan.
+    pub(in crate::cluster) fn latest_mut(&mut self) -> Option<&mut SavedPlan> {
+        self.plans.back_mut().map(|plan| &mut plan.head)
     }
 
     pub(in crate::cluster) fn forget(&mut self, transition: u64) {

@@ -59,8 +59,6 @@ pub struct Transition {
     pub graph: Arc<Graph>,
     /// The reason for its abort, if it was aborted.
     pub aborted: Option<String>,
-    /// Synapses that were ready when it was aborted.
-    ready_at_abort: BTreeSet<u32>,
     progress: Vec<Progress>,
     /// Number of incomplete inputs of each synapse.
     unmet: Vec<u32>,
@@ -142,7 +140,6 @@ impl Transition {
             digest,
             leaders_digest: digest,
             aborted: None,
-            ready_at_abort: BTreeSet::new(),
             progress: vec![Progress::Waiting; count],
             ready,
             unmet,
@@ -264,17 +261,7 @@ impl Transition {
         self.ready.has_probes()
     }
 
-    /// Those that are under way, as far as all controllers can tell. A ready action is ordered at
-    /// once, unless a limit is reached. After an abort, these are the ones that were ready at that
-    /// time. That is not in snapshots, so the replicated state must not depend on it.
-    pub fn under_way(&self) -> impl Iterator<Item = u32> + '_ {
-        self.ready().filter(|synapse| {
-            self.all_due().contains(synapse) || self.ready_at_abort.contains(synapse)
-        })
-    }
-
-    /// Whether nothing is left to do. After an abort, something may still be under way, which only
-    /// the leader knows.
+    /// Whether nothing is left to do. After an abort, orders may still be under way.
     pub fn is_over(&self) -> bool {
         self.due().next().is_none()
     }
@@ -328,10 +315,7 @@ impl Transition {
 
     /// Stops beginning new actions. The first reason is kept.
     pub fn abort(&mut self, reason: impl Into<String>) {
-        if self.aborted.is_none() {
-            self.aborted = Some(reason.into());
-            self.ready_at_abort.clone_from(self.ready.all());
-        }
+        self.aborted.get_or_insert_with(|| reason.into());
     }
 
     /// Restores the progress from a snapshot; `false` if it does not match this graph.

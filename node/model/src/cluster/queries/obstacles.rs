@@ -7,6 +7,7 @@ use crate::cluster::Cluster;
 use crate::cluster::claims::request_of;
 use crate::cluster::ledger::Rival;
 use crate::cluster::status::Presence;
+use crate::orders::OrderKey;
 
 /// Each names its node.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +34,14 @@ impl Cluster {
         self.occupancy().connects_in_vain(action)
             || self.occupancy().abandons_services(action)
             || self.obstacle_to(action).is_some()
+    }
+
+    /// Whether the plan in force has given an order that the ledger does not allow.
+    pub(in crate::cluster) fn is_beyond_limit(&self, order: OrderKey) -> bool {
+        // Evidence against an order that has its claim abandons the plan.
+        let plan = self.plans.transition.as_ref().filter(|plan| plan.aborted.is_none());
+        let request = plan.and_then(|plan| request_of(plan, plan.find(order)?));
+        request.is_some_and(|request| !self.claims.ledger.allows(&request))
     }
 
     /// The node whose claim keeps a due action from getting its own.

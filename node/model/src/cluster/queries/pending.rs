@@ -94,7 +94,7 @@ impl Cluster {
                 action.node.as_ref().and_then(|node| self.fencing.failures.get(&node.name));
             action.to_task() == Task::Fence && failures.is_some_and(|count| *count >= HOPELESS_FROM)
         };
-        plan.under_way()
+        self.under_way()
             .filter(|at| !is_hopeless(plan.action(*at)))
             .map(|at| pending(plan, at))
             .collect()
@@ -106,7 +106,7 @@ impl Cluster {
         let Some(transition) = &self.plans.transition else {
             return cib;
         };
-        for synapse in transition.under_way() {
+        for synapse in self.under_way() {
             let action = transition.action(synapse);
             let Some(node) = action.node.as_ref().filter(|_| leaves_entry(action)) else {
                 continue;

@@ -23,7 +23,7 @@ impl Cluster {
     pub fn running_actions(&self) -> Vec<Running> {
         let Some(plan) = &self.plans.transition else { return Vec::new() };
         let synapses =
-            Vec::from_iter(plan.under_way().filter(|at| changes_service(plan.action(*at))));
+            Vec::from_iter(self.under_way().filter(|at| changes_service(plan.action(*at))));
         if synapses.is_empty() {
             return Vec::new();
         }

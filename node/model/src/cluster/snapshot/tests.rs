@@ -32,13 +32,14 @@ fn a_snapshot_that_is_none_is_refused_whatever_it_is() {
 }
 
 #[test]
-fn a_controller_that_cannot_rebuild_the_graph_of_a_snapshot_knows_it() {
+fn a_controller_that_cannot_rebuild_the_graph_of_a_snapshot_keeps_its_outline() {
     let graphs = vec![graph(&[step("db_start_0", "n1", &[])])];
     let mut rig = Rig::ready(&Scripted::new(graphs.clone()));
     rig.plan();
     let other = Arc::new(Scripted { graphs, diverges: true, ..Scripted::default() });
     let restored = Cluster::restore("test", &rig.cluster().snapshot(), other).unwrap();
-    assert!(restored.diverged_from_snapshot());
+    assert!(restored.transition().unwrap().is_outline());
+    assert!(restored.snapshot() == rig.cluster().snapshot(), "the same state");
 }
 
 #[test]

@@ -1,22 +1,24 @@
 //! Passes each command to its step.
 
 use super::configuration::{patch, replace};
-use crate::cluster::command::{Command, NodeNews, Submission};
+use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::event::What;
 use crate::cluster::fencing::records::FencingRecord;
+use crate::cluster::plans::agreement::Reported;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::{Cluster, Leadership, life};
 
 impl Cluster {
-    /// Applies an entry, and records a change of the configuration.
-    pub(in crate::cluster) fn take_entry(
+    /// Carries out a command, and records a change of the configuration.
+    pub(in crate::cluster) fn take_command(
         &mut self,
-        entry: Submission,
+        at: i64,
+        command: Command,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
-        self.keep_time(entry.at, &entry.command);
-        let original = self.original_for(&entry.command);
-        self.carry_out(self.nodes.with_present_names(&self.cib, entry.command), news)?;
+        self.keep_time(at, &command);
+        let original = self.original_for(&command);
+        self.carry_out(self.nodes.with_present_names(&self.cib, command), news)?;
         if let Some(original) = original {
             self.record_change(original);
         }
@@ -69,6 +71,7 @@ impl Cluster {
                 self.cib.xml.set_attr(root, "have-quorum", "1");
                 self.cib.xml.set_attr(root, "dc-uuid", &controller.to_string());
                 news.push(What::Leads { controller, term });
+                self.leave_outline(news);
                 Ok(())
             }
             Command::ReplaceConfig { expected, cib } => {
@@ -108,15 +111,10 @@ impl Cluster {
             Command::Overtake { transition, utc_offset, term, under_way } => {
                 self.plan(transition, utc_offset, self.carried_with(term, &under_way)?, news)
             }
-            Command::Digest { transition, controller, incarnation, digest } => {
-                let voters = self.voters;
-                let diverged = self.plans.agreement.report(
-                    transition,
-                    controller,
-                    incarnation,
-                    digest,
-                    voters,
-                );
+            Command::Digest { transition, controller, incarnation, build, digest } => {
+                let reported = Reported { incarnation, build, digest };
+                let diverged =
+                    self.plans.agreement.report(transition, controller, reported, self.voters);
                 let ours = self.plans.transition.as_ref().filter(|t| t.number == transition);
                 let equal = ours.is_none_or(|ours| ours.digest == digest);
                 news.push(What::Computed { transition, controller, equal });
@@ -150,15 +148,6 @@ impl Cluster {
             Command::RemoveNode { node } => self.remove_node(node, news),
             Command::AdmitNode { node, key } => {
                 self.nodes.admit_node(node, key);
-                Ok(())
-            }
-            Command::Annotate { index, message } => {
-                self.annotate(index, message);
-                Ok(())
-            }
-            Command::Sign { index, user, node } => {
-                self.changelog.sign(index, &user, &node);
-                news.push(What::Signed { index, user, node });
                 Ok(())
             }
         }

@@ -14,7 +14,7 @@ use crate::cluster::plans::action::{
 use crate::cluster::plans::follow_up::{
     EARLIER_ENDED, FOLLOW_UPS, REASON, changes_placement, leaves_primary_unwatched, leaves_reload,
 };
-use crate::cluster::plans::transition::Transition;
+use crate::cluster::plans::transition::{Progress, Transition};
 use crate::cluster::{Cluster, status};
 
 impl Cluster {
@@ -76,6 +76,20 @@ impl Cluster {
         if self.plans.abandon(reason, self.nodes.absent(), news) {
             self.advance(news);
         }
+    }
+
+    /// Has a new leader plan again if it has only the outline of the plan in force.
+    pub(in crate::cluster) fn leave_outline(&mut self, news: &mut Vec<What>) {
+        const NOT_REPEATED: &str = "the new leader's engine has not repeated the plan";
+        let Some(plan) = self.plans.transition.as_mut().filter(|it| it.is_outline()) else {
+            return;
+        };
+        // An outline looks complete whenever no order is under way.
+        if plan.aborted.is_none() && plan.count(Progress::Waiting) > 0 {
+            plan.abort(NOT_REPEATED);
+            news.push(What::Aborted { transition: plan.number, reason: NOT_REPEATED.to_owned() });
+        }
+        self.interrupt(NOT_REPEATED, news);
     }
 
     /// Gives up the rest of an abandoned plan on a node that was lost or has restarted.

@@ -5,6 +5,11 @@ use crate::cluster::event::What;
 use crate::cluster::versions::Versions;
 
 impl Cluster {
+    /// Raises the level after a change of the voters.
+    pub(in crate::cluster) fn raise_level(&mut self) -> Option<What> {
+        self.rise(Versions::rise)
+    }
+
     /// Applies a change that may raise the level.
     pub(in crate::cluster) fn rise(
         &mut self,

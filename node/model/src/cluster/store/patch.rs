@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::{Document, ElementId, Matches, Matching};
 
-use super::Misfit;
+use super::StoreError::{self, Misfit};
 
 /// The edits that turn one document into another with the same name of its root.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -43,8 +43,8 @@ impl Patch {
         self.0.is_empty()
     }
 
-    pub(super) fn apply(&self, document: &mut Document) -> Result<(), Misfit> {
-        const MISFIT: Misfit = Misfit("the CIB");
+    pub(super) fn apply(&self, document: &mut Document) -> Result<(), StoreError> {
+        const MISFIT: StoreError = Misfit("the CIB");
         let open = |document: &Document, e| (e, Vec::from_iter(document.nodes(e)).into_iter());
         let mut path = vec![open(document, document.root())];
         for edit in &self.0 {

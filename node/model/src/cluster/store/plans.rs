@@ -5,14 +5,15 @@ use std::borrow::Cow;
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::Matches;
 
-use super::Misfit;
+use super::StoreError::{self, Misfit};
 use super::patch::Patch;
 use crate::cluster::Cluster;
 use crate::cluster::plans::Plans;
 use crate::cluster::plans::history::{Record, SavedPlan};
+use crate::cluster::plans::orders::Order;
 use crate::cluster::plans::transition::{Progress, StoredPlan, Transition};
 
-const MISFIT: Misfit = Misfit("the plans");
+const MISFIT: StoreError = Misfit("the plans");
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) enum PlanChange {
@@ -28,6 +29,11 @@ pub(super) enum PlanChange {
     },
     /// A plan replaces the one in force.
     Begun(Box<Marker>),
+    /// The history keeps these orders of a plan.
+    Ordered {
+        plan: u64,
+        orders: Vec<Order>,
+    },
     /// The history drops a plan.
     Forgotten {
         plan: u64,
@@ -63,6 +69,11 @@ pub(super) fn between(old: &Plans, new: &mut Cluster) -> Vec<PlanChange> {
         let dropped = saved.filter(|plan| new.history.record(*plan).is_none());
         changes.extend(dropped.map(|plan| PlanChange::Forgotten { plan }));
     }
+    for (&plan, orders) in &new.orders.ended {
+        let known = old.orders.ended.get(&plan).map_or(0, Vec::len);
+        let orders = orders[known..].to_vec();
+        changes.extend((!orders.is_empty()).then_some(PlanChange::Ordered { plan, orders }));
+    }
     changes
 }
 
@@ -77,7 +88,7 @@ fn progress_between(old: &Transition, new: &Transition) -> impl Iterator<Item = 
 }
 
 impl PlanChange {
-    pub(super) fn apply(self, to: &mut Cluster, draft: Option<&Cluster>) -> Result<(), Misfit> {
+    pub(super) fn apply(self, to: &mut Cluster, draft: Option<&Cluster>) -> Result<(), StoreError> {
         match self {
             Self::Ended { plan, synapse, has_succeeded } => {
                 let plan = open(&mut to.plans, plan)?;
@@ -96,7 +107,13 @@ impl PlanChange {
                 to.plans.history.push(record);
                 to.plans.previous = std::mem::replace(&mut to.plans.transition, plan);
             }
-            Self::Forgotten { plan } => to.plans.history.forget(plan),
+            Self::Ordered { plan, orders } => {
+                to.plans.orders.ended.entry(plan).or_default().extend(orders);
+            }
+            Self::Forgotten { plan } => {
+                to.plans.history.forget(plan);
+                to.plans.orders.ended.remove(&plan);
+            }
         }
         Ok(())
     }
@@ -104,7 +121,7 @@ impl PlanChange {
 
 impl Marker {
     /// Runs the engine on the leader's input.
-    fn repeat(self, on: &mut Cluster) -> Result<(Record, Option<Transition>), Misfit> {
+    fn repeat(self, on: &mut Cluster) -> Result<(Record, Option<Transition>), StoreError> {
         let mut input = Cow::Borrowed(&on.cib.xml);
         if !self.overlay.is_empty() {
             self.overlay.apply(input.to_mut())?;
@@ -115,7 +132,7 @@ impl Marker {
     }
 }
 
-fn open(plans: &mut Plans, number: u64) -> Result<&mut Transition, Misfit> {
+fn open(plans: &mut Plans, number: u64) -> Result<&mut Transition, StoreError> {
     let mut open = plans.transition.iter_mut().chain(&mut plans.previous);
     open.find(|plan| plan.number == number).ok_or(MISFIT)
 }

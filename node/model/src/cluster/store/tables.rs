@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bincode::{Decode, Encode};
 
-use super::Misfit;
+use super::StoreError::{self, Misfit};
 use crate::cluster::changelog::Change;
 use crate::cluster::command::ControllerId;
 use crate::cluster::fencing::loops::FencingLoops;
@@ -17,12 +17,15 @@ use crate::cluster::migrations::senders::Migration;
 use crate::cluster::nodes::old_log::LogAge;
 use crate::cluster::nodes::removal::Removal;
 use crate::cluster::nodes::renames::Rename;
+use crate::cluster::panics::Panic;
 use crate::cluster::plans::agreement::{Divergence, Reported};
 use crate::cluster::plans::history::Ending;
-use crate::cluster::plans::policy::Reached;
+use crate::cluster::plans::orders::Given;
+use crate::cluster::plans::policy::{Digest, Reached};
 use crate::cluster::rollout::Rollout;
 use crate::cluster::rotation::Rotation;
 use crate::cluster::{Cluster, Leadership, NodeRecord};
+use crate::orders::OrderKey;
 
 /// Declares each part with the type of its changes, and its place in [`Cluster`].
 macro_rules! tables {
@@ -40,7 +43,7 @@ macro_rules! tables {
         }
 
         impl TableChange {
-            pub(super) fn apply(self, to: &mut Cluster) -> Result<(), Misfit> {
+            pub(super) fn apply(self, to: &mut Cluster) -> Result<(), StoreError> {
                 let (fits, name) = match self {
                     $(Self::$name(change) => (change.apply(&mut to.$($field).+), stringify!($($field).+)),)*
                 };
@@ -62,6 +65,7 @@ tables! {
     Digests(Row<u64, BTreeMap<ControllerId, Reported>>) = plans.agreement.reports;
     Diverged(Row<ControllerId, Divergence>) = plans.agreement.diverged;
     Endings(Row<u64, Ending>) = plans.endings.all;
+    Orders(Row<OrderKey, Given>) = plans.orders.open;
 
     Records(Row<String, NodeRecord>) = nodes.records;
     Lives(Row<String, Life>) = nodes.lives;
@@ -88,6 +92,17 @@ tables! {
     Rollout(Value<Rollout>) = rollout;
     Rotation(Value<Rotation>) = rotation;
     TicketHolders(Row<String, BTreeSet<String>>) = ticket_holders;
+    Panics(Row<Digest, Panic>) = panics;
+}
+
+impl TableChange {
+    /// The order that this gives.
+    pub(super) fn given_order(&self) -> Option<OrderKey> {
+        match self {
+            Self::Orders(Row(key, Some(_))) => Some(*key),
+            _ => None,
+        }
+    }
 }
 
 /// The replacement of a whole part.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::agreement::Agreement;
+use crate::cluster::plans::agreement::{Agreement, Reported};
 use crate::cluster::testing::{Rig, Scripted, graph, probe, step};
 
 #[test]
@@ -22,7 +22,7 @@ fn replicas_of_one_log_are_equal_to_the_byte_at_every_index() {
 
     // And one that is restored is equal too, and goes on equally.
     rig.replicas[2] = Cluster::restore("test", &snapshots[0], policy).unwrap();
-    assert!(!rig.replicas[2].diverged_from_snapshot());
+    assert!(!rig.replicas[2].transition().unwrap().is_outline());
     for code in [Some(0), None] {
         assert_eq!(rig.replicas[0].snapshot(), rig.replicas[2].snapshot());
         if let Some(code) = code {
@@ -55,7 +55,8 @@ fn a_controller_that_computes_something_else_is_found_out() {
         rig.replicas.iter().map(|replica| replica.transition().unwrap().digest).collect();
     assert_ne!(digests[0], digests[2]);
     for (controller, digest) in (1..).zip(digests) {
-        rig.apply(Command::Digest { transition: 1, controller, incarnation: 5, digest }).unwrap();
+        rig.apply(Command::Digest { transition: 1, controller, incarnation: 5, build: 1, digest })
+            .unwrap();
     }
     let diverged: Vec<_> = rig.cluster().agreement().diverged().keys().copied().collect();
     assert_eq!(diverged, [3]);
@@ -65,7 +66,8 @@ fn a_controller_that_computes_something_else_is_found_out() {
 fn a_diverged_controller_is_trusted_again_only_after_a_restart() {
     let mut agreement = Agreement::default();
     let mut report = |transition, controller, incarnation, byte| {
-        agreement.report(transition, controller, incarnation, [byte; 32], 3);
+        let reported = Reported { incarnation, build: 1, digest: [byte; 32] };
+        agreement.report(transition, controller, reported, 3);
         agreement.diverged().keys().copied().collect::<Vec<_>>()
     };
     assert!(report(1, 3, 1, 9).is_empty(), "alone it is not known who is wrong");
@@ -77,4 +79,13 @@ fn a_diverged_controller_is_trusted_again_only_after_a_restart() {
     report(3, 1, 1, 7);
     report(3, 2, 1, 7);
     assert!(report(3, 3, 2, 7).is_empty());
+}
+
+#[test]
+fn another_program_may_compute_another_graph() {
+    let mut agreement = Agreement::default();
+    for (controller, build) in [(1, 1), (2, 1), (3, 2)] {
+        let reported = Reported { incarnation: 1, build, digest: [build as u8; 32] };
+        assert!(agreement.report(1, controller, reported, 3).is_empty());
+    }
 }

@@ -4,6 +4,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 
 use crate::cluster::command::{Command, Epoch, Lifetime};
+use crate::cluster::command::{Signature, Submission};
 use crate::cluster::testing::{CIB, Rig, Scripted};
 use crate::cluster::{Refusal, as_patch, attributes, status};
 
@@ -89,13 +90,19 @@ fn a_lost_node_that_a_configuration_forgets_still_waits_to_be_fenced() {
 }
 
 #[test]
-fn the_author_of_a_change_is_told_without_any_effect() {
+fn the_author_and_the_message_of_a_change_are_part_of_its_entry() {
     let mut rig = Rig::ready(&Scripted::new(Vec::new()));
-    let before = rig.cluster().cib().to_xml();
-    rig.apply(Command::Sign { index: 2, user: "ann".into(), node: "n1".into() }).unwrap();
-    let told: Vec<_> = rig.events.iter().map(ToString::to_string).collect();
-    assert_eq!(told, ["change 2 was made by ann on n1"]);
-    assert_eq!(rig.cluster().cib().to_xml(), before);
+    let (author, message) = (Some(("ann".into(), "n1".into())), Some("to save power".to_owned()));
+    let signature = Signature { author: author.clone(), message: message.clone() };
+    let change = Submission::new(1_100, Command::Disable { resource: "db".into() });
+    rig.index = 40;
+    rig.submit(Submission { signature, ..change }).unwrap();
+    assert_eq!(rig.events.last().unwrap().to_string(), "change 40 was made by ann on n1");
+    for replica in &rig.replicas {
+        let latest = replica.changelog().iter().next_back().unwrap();
+        assert_eq!((latest.index, &latest.author), (40, &author));
+        assert_eq!(replica.messages().get(&40), message.as_ref());
+    }
 }
 
 fn document(text: &str) -> Document {

@@ -85,7 +85,7 @@ fn a_failure_from_a_time_that_was_years_ahead_expires_after_its_timeout() {
     rig.apply(Command::ReplaceConfig { expected: None, cib: UNHANDLED.cib().into() }).unwrap();
     rig.up("n1", 10);
     let wrong = Submission::new(400_000_000, Command::Preset);
-    rig.replicas[0].apply(rig.index, wrong);
+    rig.submit(wrong).unwrap_err();
     fail_starts(&mut rig);
     assert!(rig.transition().now.seconds < 2_000, "the entry of a wrong clock decides no plan");
 

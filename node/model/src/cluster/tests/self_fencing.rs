@@ -94,7 +94,7 @@ fn a_new_configuration_does_not_hide_the_watchdogs() {
 fn a_new_configuration_keeps_the_watchdogs_of_a_cluster_that_has_shrunk() {
     let mut rig = lost("");
     let cib = rig.cluster().cib().to_xml().replace("have-watchdog", "another-option").into();
-    rig.replicas.iter_mut().for_each(|it| drop(it.set_voters(it.index(), [1].into())));
+    rig.replicas.iter_mut().for_each(|it| it.set_voters(it.index(), [1].into()));
     rig.apply(Command::ReplaceConfig { expected: None, cib }).unwrap();
     assert_eq!(rig.cluster().counts_on_watchdogs(), None);
     assert_eq!(status::option(rig.cluster().cib(), "have-watchdog"), Some("true"));

@@ -22,7 +22,8 @@ fn a_controller_that_is_not_upgraded_holds_nobody_up_once_it_is_removed() {
     let mut versions = group(1..=3);
     versions.says(1, 2);
     versions.says(2, 2);
-    assert_eq!(versions.set_voters(BTreeSet::from([1, 2])), Some(2));
+    versions.set_voters(BTreeSet::from([1, 2]));
+    assert_eq!(versions.rise(), Some(2));
 }
 
 #[test]
@@ -31,7 +32,8 @@ fn a_level_never_falls() {
     assert_eq!(versions.says(1, 2), Some(2));
     // An older program on a member, or an older member that joins, is too old.
     assert_eq!(versions.says(1, 1), None);
-    assert_eq!(versions.set_voters(BTreeSet::from([1, 2])), None);
+    versions.set_voters(BTreeSet::from([1, 2]));
+    assert_eq!(versions.rise(), None);
     assert_eq!(versions.level(), 2);
 }
 

@@ -15,10 +15,10 @@ use lockstep_engine::graph::GraphAction;
 use super::cluster_timeout_ms;
 use super::retry::target_of;
 use crate::cluster::Cluster;
-use crate::cluster::command::Command;
+use crate::cluster::fencing::news::FencingNews;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::plans::action::is_unfencing;
-use crate::orders::{ConnectionId, FENCE, OrderKey};
+use crate::orders::{ConnectionId, OrderKey};
 
 #[derive(Debug, Default)]
 pub(in crate::controller) struct LateEffects {
@@ -41,19 +41,17 @@ struct Unanswered {
 }
 
 impl LateEffects {
-    /// Takes in a command that was proposed at this date. A controller that starts applies old ones again.
-    pub(in crate::controller) fn applied(
+    /// Follows the news of an entry. A controller that starts gets old ones again.
+    pub(in crate::controller) fn follow(
         &mut self,
-        command: &Command,
-        at: i64,
+        news: &[FencingNews],
         cluster: &Cluster,
         now: Moment,
     ) {
         self.until_ms.retain(|_, until_ms| now.monotonic_ms < *until_ms);
         self.unanswered.retain(|it| now.monotonic_ms < it.until_ms);
-        if let Command::Report { node, report, .. } = command
-            && report.task == FENCE
-        {
+        for news in news {
+            let FencingNews::Result { at, executor: node, report } = news else { continue };
             self.unanswered.retain(|it| (&it.executor, it.order) != (node, report.key));
             self.unfencings.retain(|_, (order, _)| *order != report.key);
             let took_ms = if report.outcome.is_interrupted() {
@@ -62,7 +60,7 @@ impl LateEffects {
                 report.outcome.exec_ms
             };
             // Dates are whole seconds.
-            let age_s = u64::try_from(now.at.saturating_sub(at).saturating_sub(1)).unwrap_or(0);
+            let age_s = u64::try_from(now.at.saturating_sub(*at).saturating_sub(1)).unwrap_or(0);
             let left_ms = took_ms.saturating_sub(age_s.saturating_mul(1_000));
             let planned = target_of(report.key, cluster).filter(|(_, is_unfencing)| !is_unfencing);
             if let Some(target) = report.target().or(planned.map(|(target, _)| target)) {
@@ -88,6 +86,13 @@ impl LateEffects {
         }
     }
 
+    /// Records that an order has left this much later.
+    pub(in crate::controller) fn grant(&mut self, order: OrderKey, pause_ms: u64) {
+        for fencing in self.unanswered.iter_mut().filter(|it| it.order == order) {
+            fencing.until_ms = fencing.until_ms.saturating_add(pause_ms);
+        }
+    }
+
     /// Takes in that an executor has refused an order.
     pub(in crate::controller) fn refused(&mut self, connection: ConnectionId, order: OrderKey) {
         for fencing in self.unanswered.iter_mut().filter(|it| it.order == order) {
@@ -110,7 +115,7 @@ impl LateEffects {
     pub(in crate::controller) fn watch(&mut self, cluster: &Cluster, now: Moment) {
         self.unfencings.retain(|_, (_, until_ms)| now.monotonic_ms < *until_ms);
         let Some(plan) = cluster.transition() else { return };
-        for synapse in plan.under_way().filter(|at| is_unfencing(plan.action(*at))) {
+        for synapse in cluster.under_way().filter(|at| is_unfencing(plan.action(*at))) {
             let until_ms = now.monotonic_ms.saturating_add(cluster_timeout_ms(cluster.cib()));
             let target = plan.action(synapse).node.iter().map(|node| node.name.clone());
             self.unfencings.extend(target.map(|node| (node, (plan.order_of(synapse), until_ms))));

@@ -15,7 +15,7 @@ use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::plans::action::parameter;
 use crate::controller::open_orders::Span;
-use crate::controller::{Controller, Effect, propose};
+use crate::controller::{Controller, Effect, submit};
 use crate::orders::OrderKey;
 
 /// The id of the device that stands for nodes' own watchdogs.
@@ -26,11 +26,15 @@ const WATCHDOG: &str = "watchdog";
 pub(in crate::controller) struct Reset {
     since_ms: u64,
     until_ms: u64,
-    /// Whether it is proposed that it is over.
-    pub(in crate::controller) proposed: bool,
 }
 
 impl Reset {
+    /// Lets the wait begin this much later.
+    pub(in crate::controller) fn grant(&mut self, pause_ms: u64) {
+        self.since_ms = self.since_ms.saturating_add(pause_ms);
+        self.until_ms = self.until_ms.saturating_add(pause_ms);
+    }
+
     pub(in crate::controller) fn span(&self) -> Span {
         Span { since_ms: self.since_ms, until_ms: Some(self.until_ms) }
     }
@@ -63,7 +67,7 @@ impl Countdowns {
     /// The wait for the reset that has this order.
     pub(in crate::controller) fn reset(&self, key: OrderKey, wait_ms: u64, now: Moment) -> Reset {
         let since_ms = self.since_ms.get(&key).copied().unwrap_or(now.monotonic_ms);
-        Reset { since_ms, until_ms: since_ms.saturating_add(wait_ms), proposed: false }
+        Reset { since_ms, until_ms: since_ms.saturating_add(wait_ms) }
     }
 }
 
@@ -121,9 +125,8 @@ impl Controller {
             !transition.is_abandoned(awaited) || node.is_some_and(|node| !node.online)
         });
         for (key, reset) in resets {
-            if !reset.proposed && now.monotonic_ms >= reset.until_ms {
-                reset.proposed = true;
-                out.push(propose(now, Command::FencedItself { key: *key }));
+            if now.monotonic_ms >= reset.until_ms {
+                out.push(submit(now, Command::FencedItself { key: *key }));
             }
         }
     }

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
-use crate::cluster::command::{Command, NodeNews};
+use crate::cluster::fencing::news::FencingNews;
 use crate::cluster::plans::action::is_unfencing;
-use crate::orders::{FENCE, OrderKey, Status};
+use crate::orders::{OrderKey, Status};
 
 /// Pause after the first failure, in milliseconds.
 const PAUSE_MS: u64 = 1_000;
@@ -38,10 +38,10 @@ struct Failed {
 }
 
 impl Retries {
-    /// A command was applied.
-    pub(in crate::controller) fn applied(
+    /// Follows the news of an entry.
+    pub(in crate::controller) fn follow(
         &mut self,
-        command: &Command,
+        news: &[FencingNews],
         cluster: &Cluster,
         now_ms: u64,
     ) {
@@ -49,18 +49,17 @@ impl Retries {
         self.failed.retain(|node, _| present.contains_key(node));
         self.without_device.retain(|node| present.contains_key(node));
         self.unfence_themselves.retain(|node| present.contains_key(node));
-        let mut is_refused = None;
-        if let Command::Report { node, report, .. } = command
-            && report.task == FENCE
-            && let Some((target, is_unfencing)) = target_of(report.key, cluster)
-        {
+        let mut refused = Vec::new();
+        for news in news {
+            let FencingNews::Result { executor: node, report, .. } = news else { continue };
+            let Some((target, is_unfencing)) = target_of(report.key, cluster) else { continue };
             match report.outcome.status {
                 Status::NoFenceDevice if !is_unfencing => {
                     self.without_device.insert(target.to_owned());
                 }
                 Status::NotSupported if is_unfencing && target != node => {
                     self.unfence_themselves.insert(target.to_owned());
-                    is_refused = Some(target);
+                    refused.push(target);
                 }
                 _ => {}
             }
@@ -74,23 +73,12 @@ impl Retries {
                 *known = failed;
             }
         }
-        // The device was not asked, so there is nothing to wait for.
-        if let Some(failed) = is_refused.and_then(|target| self.failed.get_mut(target)) {
-            failed.again_at_ms = 0;
-        }
-        let may_mend = matches!(
-            command,
-            Command::ReplaceConfig { .. }
-                | Command::PatchConfig { .. }
-                | Command::Disable { .. }
-                | Command::Life { news: NodeNews::Hello { .. }, .. }
-                | Command::SetAttribute { .. }
-                | Command::Cleanup { .. }
-                | Command::Fence { .. }
-                | Command::Ticket { .. }
-        );
-        if may_mend {
-            self.failed.values_mut().for_each(|failed| failed.again_at_ms = 0);
+        let may_mend = news.contains(&FencingNews::MayMend);
+        for (node, failed) in &mut self.failed {
+            // After a refusal, the device was not asked, so there is nothing to wait for.
+            if may_mend || refused.contains(&node.as_str()) {
+                failed.again_at_ms = 0;
+            }
         }
     }
 
@@ -115,6 +103,6 @@ impl Retries {
 
 /// The target of the fencing with this order, and whether it is unfencing.
 pub(super) fn target_of(order: OrderKey, cluster: &Cluster) -> Option<(&str, bool)> {
-    let action = cluster.transition()?.action_of(order)?;
+    let action = cluster.plans.action_of(order)?;
     Some((action.node.as_ref()?.name.as_str(), is_unfencing(action)))
 }

@@ -14,7 +14,7 @@ use crate::cluster::nodes::cure_policy::CurePolicy;
 use crate::cluster::nodes::unsteady::{IMPAIRED, UNSTEADY, impaired, marked};
 use crate::cluster::status::attributes;
 use crate::cluster::{Cluster, base_name, view};
-use crate::controller::{Controller, Effect, is_report_due, propose};
+use crate::controller::{Controller, Effect, is_report_due, submit};
 
 /// All controllers notice the loss of a machine within this time of each other, in milliseconds. Only a later report
 /// shows that another one still hears that machine.
@@ -157,13 +157,13 @@ impl Controller {
         for node in marked(cluster.cib()) {
             cures.had_mark_ms.insert(node.to_owned(), now.monotonic_ms);
             if may_be_calm && !cures.unsteady_ms.contains_key(node) || !may_avoid(cluster, node) {
-                out.push(propose(now, mark(node, UNSTEADY, None)));
+                out.push(submit(now, mark(node, UNSTEADY, None)));
             }
         }
         // Trouble that follows the services to a second node has another cause, for example clients that fill the ports.
         let mut due = cures.failing.iter().filter(|_| cures.had_mark_ms.is_empty());
         if let Some(node) = due.find(|node| may_empty(cluster, node)) {
-            out.push(propose(now, mark(node, UNSTEADY, Some("true"))));
+            out.push(submit(now, mark(node, UNSTEADY, Some("true"))));
         }
     }
 
@@ -181,10 +181,7 @@ impl Controller {
         let marked = impaired(self.cluster.cib()).map(str::to_owned).collect();
         for node in found.symmetric_difference(&marked) {
             if is_online(&self.cluster, node) {
-                out.push(propose(
-                    now,
-                    mark(node, IMPAIRED, found.contains(node).then_some("true")),
-                ));
+                out.push(submit(now, mark(node, IMPAIRED, found.contains(node).then_some("true"))));
             }
         }
     }

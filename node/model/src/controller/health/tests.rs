@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::cluster::command::{Command, Lifetime, Submission};
+use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::nodes::unsteady::{STALLED, UNSTEADY, UNWRITABLE, is_emptied, marked_and_away};
+use crate::cluster::store::Record;
 use crate::controller::testing::loops::{CIB, runs_on, started};
 use crate::controller::testing::{Sim, settings};
 use crate::controller::{Input, Patience};
@@ -382,7 +383,7 @@ fn a_founder_whose_port_is_closed_hands_over_and_never_settles_for_the_first_lev
     all.closed = vec![0];
     all.step(0, Input::Members { index: 1, voters: [1, 2, 3].into() });
     all.step(0, Input::Role { leads: true, term: 1 });
-    let lead = Submission::new(0, Command::Lead { controller: 1, term: 1 });
+    let lead = Record::lead(1);
     all.step(0, Input::Committed { index: 2, data: lead.encode() });
     all.run(8);
     assert_eq!(all.offers, ["n2"]);

@@ -5,7 +5,7 @@
 use super::{Following, knows};
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, NodeNews};
-use crate::controller::Peer;
+use crate::controller::{Controller, Peer};
 use crate::orders::tenure::Services;
 
 /// What the leader has made of an executor's latest greeting.
@@ -51,5 +51,18 @@ impl Following {
             goes_on.then(|| cluster.differences(node, services, self.progress.reported));
         self.greeting =
             differences.filter(|it| !it.is_empty()).map_or(Greeting::Agreed, Greeting::Differs);
+    }
+}
+
+impl Controller {
+    /// Compares the new greetings, before the draft gets the reports that have followed them.
+    pub(in crate::controller) fn compare_greetings(&mut self) {
+        let Some(leading) = &mut self.leading else { return };
+        for (node, following) in &mut leading.nodes {
+            if let Some(peer) = self.peers.get(node).filter(|_| !leading.arrivals.is_waiting(node))
+            {
+                following.compare_greeting(&self.cluster, peer);
+            }
+        }
     }
 }

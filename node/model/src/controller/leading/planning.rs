@@ -12,7 +12,7 @@ use crate::cluster::plans::transition::Transition;
 use crate::cluster::{Cluster, NodeRecord, status};
 use crate::completion;
 use crate::controller::open_orders::Span;
-use crate::controller::{Controller, Effect, Peer, propose};
+use crate::controller::{Controller, Effect, Peer, submit};
 use crate::orders::OrderKey;
 
 /// The next plan waits for actions that are all younger than this, in milliseconds. Most actions end sooner, and one
@@ -41,19 +41,7 @@ pub enum Unready {
     Reports,
 }
 
-/// The kinds of proposed plans.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Proposed {
-    AfterAll,
-    Overtaking,
-}
-
 impl Leading {
-    /// Whether a plan is proposed that continues the present one.
-    pub(in crate::controller) fn is_overtaking(&self) -> bool {
-        self.proposed_plan == Some(Proposed::Overtaking)
-    }
-
     /// Whether the present plan is not to be overtaken, unless something happens. The engine is asked once for each plan.
     fn lets_plan_end(&mut self, cluster: &Cluster) -> bool {
         let plan = cluster.transition().filter(|it| it.aborted.is_none() && !it.is_over());
@@ -81,7 +69,7 @@ impl Leading {
 }
 
 impl Controller {
-    /// Proposes the next plan if one is due.
+    /// Makes the next plan if one is due.
     pub(super) fn plan_if_due(&mut self, now: Moment, out: &mut Vec<Effect>) {
         if self.awaits_return(now) {
             return;
@@ -96,10 +84,8 @@ impl Controller {
             if overtakes && leading.lets_plan_end(&self.cluster) {
                 return;
             }
-            leading.proposed_plan =
-                Some(if overtakes { Proposed::Overtaking } else { Proposed::AfterAll });
-            out.extend(self.news_of_workers().map(|news| propose(now, news)));
-            out.push(propose(now, command));
+            out.extend(self.news_of_workers().map(|news| submit(now, news)));
+            out.push(submit(now, command));
         }
     }
 
@@ -135,7 +121,8 @@ impl Controller {
         // More events that belong to this one may follow within that time.
         let delay_ms = || status::interval_ms(self.cluster.cib(), "transition-delay").unwrap_or(0);
         is_wanted
-            && leading.proposed_plan.is_none()
+            && self.may_plan
+            && !self.cluster.has_uncommitted_plan()
             && self.cluster.is_configured()
             && self.knows_all_orders(leading)
             && self.node_ahead(leading, now).is_none()

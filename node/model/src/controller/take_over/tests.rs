@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::cluster::command::VERSION;
+use crate::cluster::event::What;
 use crate::controller::CONFIRMATION_MS;
 use crate::controller::testing::Sim;
 use crate::controller::testing::follower::{OWN, refusal, report};
@@ -62,6 +63,13 @@ fn end(sim: &mut Sim, order: &Order, code: i32) -> Vec<Effect> {
     let outcome = Outcome::new(ResultCode(code), Status::Done, "power2");
     let (resource, task) = (order.work.resource().into(), order.work.task().into());
     sim.answer(FromExecutor::Report(Report { resource, task, ..report(order.key, outcome) }))
+}
+
+/// The group has let this controller take over. Returns the events that follow.
+fn lead(sim: &mut Sim) -> Vec<What> {
+    sim.leader = Some(0);
+    sim.deliver(0, Input::Role { leads: true, term: 256 });
+    std::mem::take(&mut sim.events)
 }
 
 /// The one order of the own executor, which is to fence n2.
@@ -134,14 +142,12 @@ fn one_of_two_has_the_other_switched_off_and_takes_over() {
     let effects = end(&mut sim, &order, 0);
     assert_eq!(effects, [Effect::TakeOver { attempt: 7, ended: [2].into() }]);
     // The first that it says as leader is what it did.
-    let effects = sim.deliver(0, Input::Role { leads: true, term: 256 });
-    let mut proposals = effects.iter().filter_map(|effect| match effect {
-        Effect::Propose(entry) => Some(&entry.command),
-        _ => None,
-    });
-    let first = proposals.next().expect("something is proposed").clone();
-    assert!(matches!(first, Command::SwitchedOff { .. }), "{first:?}");
-    sim.commit(first);
+    let events = lead(&mut sim);
+    let place = |is_it: fn(&What) -> bool| events.iter().position(is_it).expect("it happens");
+    assert!(
+        place(|it| matches!(it, What::SwitchedOff { .. }))
+            < place(|it| matches!(it, What::Leads { .. }))
+    );
     let cluster = sim.controller(0).cluster();
     assert!(!cluster.nodes()["n2"].online);
     let fencing = cluster.fencings().iter().next_back().expect("it is told");
@@ -245,12 +251,7 @@ fn an_operator_takes_the_place_of_a_fence_device() {
     let effects = prepared(&mut sim, 2);
     let take_over = Effect::TakeOver { attempt: 2, ended: [2].into() };
     assert!(effects.contains(&take_over), "{effects:?}");
-    let effects = sim.deliver(0, Input::Role { leads: true, term: 256 });
-    let off = effects.iter().find_map(|effect| match effect {
-        Effect::Propose(entry) => Some(entry.command.clone()),
-        _ => None,
-    });
-    sim.commit(off.expect("it is said in the log"));
+    lead(&mut sim);
     let cluster = sim.controller(0).cluster();
     let fencing = cluster.fencings().iter().next_back().expect("it is told");
     assert_eq!(fencing.detail, "confirmed by an operator");
@@ -314,12 +315,8 @@ fn by_force_nobody_is_asked_and_a_machine_that_runs_is_not_taken_for_fenced() {
         assert!(effects.contains(&Effect::PrepareTakeOver { by_force: true }));
         let effects = prepared(&mut sim, 1);
         assert!(matches!(effects[..], [Effect::TakeOver { attempt: 1, .. }]));
-        let effects = sim.deliver(0, Input::Role { leads: true, term: 256 });
-        let is_off = |effect: &Effect| {
-            matches!(effect, Effect::Propose(entry)
-                if matches!(entry.command, Command::SwitchedOff { .. }))
-        };
-        assert_eq!(effects.iter().any(is_off), !runs);
+        let is_off = |event: &What| matches!(event, What::SwitchedOff { .. });
+        assert_eq!(lead(&mut sim).iter().any(is_off), !runs);
     }
 }
 

@@ -1,8 +1,8 @@
 //! Delivers messages, log entries and ticks.
 
 use super::Sim;
-use crate::cluster::attributes::SHUTDOWN;
-use crate::cluster::command::{Command, NodeNews, Submission};
+use crate::cluster::command::Submission;
+use crate::cluster::store::Record;
 use crate::controller::{Effect, Input, WithoutQuorum};
 use crate::executor::Input as ExecutorInput;
 
@@ -20,11 +20,13 @@ pub(super) enum Parcel {
 }
 
 impl Sim {
-    /// Lets time pass in ticks. Returns the effects except proposals, which controllers repeat.
+    /// Lets time pass in ticks. Returns the effects except commands, which controllers repeat.
     pub fn pass_time(&mut self, milliseconds: u64) -> Vec<Effect> {
         let ticks = (0..milliseconds).step_by(TICK_MS as usize);
         let effects = ticks.flat_map(|passed| self.stand_still(TICK_MS.min(milliseconds - passed)));
-        effects.filter(|effect| !matches!(effect, Effect::Propose(_))).collect()
+        effects
+            .filter(|effect| !matches!(effect, Effect::Propose(_) | Effect::Forward(_)))
+            .collect()
     }
 
     /// Lets time pass at once. Returns the effects.
@@ -90,7 +92,10 @@ impl Sim {
 
     fn carry_out(&mut self, from: usize, effect: Effect) {
         match effect {
-            Effect::Propose(entry) => self.handle_proposal(from, entry),
+            Effect::Propose(record) => self.handle_proposal(from, &record),
+            Effect::Forward(submission) => self.forward(from, submission),
+            Effect::HandOver { to, .. } => self.hand_overs.push((from, to)),
+            Effect::BeyondLimit { order } => panic!("the ledger does not allow {order}"),
             Effect::Tell { connection, message } => {
                 if let Some((_, node)) = self.links.get(&connection) {
                     let input = ExecutorInput::Message { from: connection, message };
@@ -114,16 +119,23 @@ impl Sim {
         }
     }
 
-    fn handle_proposal(&mut self, from: usize, entry: Submission) {
+    fn handle_proposal(&mut self, from: usize, record: &Record) {
         if !self.is_running(from) || self.log_swallows {
             return;
         }
-        // The proposals of a deposed leader are lost.
-        let is_accepted = |leader| leader == from || is_open_to_followers(&entry.command);
         if self.log_refuses {
-            self.mail.push_back(Parcel::ToController(from, Input::NotProposed(entry.command)));
-        } else if self.leader.is_some_and(is_accepted) {
-            self.log.push(entry.encode());
+            self.mail.push_back(Parcel::ToController(from, Input::NotProposed));
+        } else if self.leader == Some(from) {
+            self.log.push(record.encode());
+        }
+    }
+
+    fn forward(&mut self, from: usize, submission: Box<Submission>) {
+        match self.leader.filter(|_| self.is_running(from)) {
+            Some(leader) => {
+                self.mail.push_back(Parcel::ToController(leader, Input::Forwarded(submission)))
+            }
+            None => {}
         }
     }
 
@@ -144,15 +156,5 @@ impl Sim {
         if effects.leave && self.has_machines() {
             self.exit_executor(name);
         }
-    }
-}
-
-fn is_open_to_followers(command: &Command) -> bool {
-    match command {
-        Command::Digest { .. } | Command::Understands { .. } => true,
-        Command::Life { news, .. } => !matches!(news, NodeNews::Hello { .. }),
-        Command::NodeLost { clean, .. } => *clean,
-        Command::SetAttribute { name, .. } => name == SHUTDOWN,
-        _ => false,
     }
 }

@@ -38,11 +38,16 @@ impl Sim {
         self.log.len()
     }
 
+    /// The whole log, as inputs of a controller.
+    pub fn records(&self) -> impl Iterator<Item = Input> {
+        (1..).zip(self.log.clone()).map(|(index, data)| Input::Committed { index, data })
+    }
+
     /// A new controller that has read the whole log, for when no other runs any more.
     pub fn replay_log(&self) -> Controller {
         let mut reader = (self.members[0].build)(settings(1));
-        for (index, data) in (1..).zip(self.log.clone()) {
-            reader.step(self.now(), Input::Committed { index, data }).expect("a well-formed log");
+        for input in self.records() {
+            reader.step(self.now(), input).expect("a well-formed log");
         }
         reader
     }

@@ -89,8 +89,8 @@ fn a_deposed_leader_dispatches_nothing() {
     sim.end("n1", "1:1", 7);
     sim.end("n3", "1:3", 7);
     sim.end("n2", "1:2", 7);
-    assert!(sim.dispatched.iter().any(|(from, _)| *from == 0), "both send it");
-    assert_eq!(sim.running_orders(), ["1:5"], "one of them is followed");
+    assert!(sim.dispatched.iter().all(|(from, _)| *from == 1), "{:?}", sim.dispatched);
+    assert_eq!(sim.running_orders(), ["1:5"]);
     assert_eq!(sim.ran().len(), 4);
 }
 
@@ -201,7 +201,7 @@ fn a_diverged_leader_stops_dispatching() {
     }
     assert!(sim.dispatched.is_empty());
     sim.elect(1);
-    assert_eq!(sim.running_orders(), ["1:5"]);
+    assert_eq!(sim.planned(), 2, "its graph is not continued");
 }
 
 /// The controllers are from a backup, or have taken over by force.
@@ -209,12 +209,12 @@ fn a_diverged_leader_stops_dispatching() {
 fn a_term_that_only_an_executor_remembers_is_skipped_once_its_leader_is_gone() {
     let mut sim = Sim::running(&[&[], &[]]);
     let earlier = sim.term;
-    sim.term = 40;
+    (sim.term, sim.log_swallows) = (40, true);
     sim.usurp(1);
     sim.disconnect(|controller, node| controller == 1 && node != "n3");
     sim.wipe("n1");
     sim.wipe("n2");
-    sim.term = earlier;
+    (sim.term, sim.log_swallows) = (earlier, false);
     sim.usurp(0);
     ["n1", "n2"].into_iter().for_each(|node| sim.boot(node, 2));
     sim.disconnect(|controller, node| controller == 1 && node != "n3");

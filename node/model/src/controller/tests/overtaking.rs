@@ -294,15 +294,6 @@ fn the_next_leader_and_a_snapshot_continue_what_a_plan_has_taken_along() {
     assert_eq!(runs_on(&sim, "web"), ["n2"]);
 }
 
-#[test]
-fn the_plan_of_a_deposed_leader_is_refused() {
-    let mut sim = stopping("");
-    let (transition, term) = (sim.planned() + 1, sim.term);
-    sim.elect(1);
-    sim.commit(Command::Overtake { transition, utc_offset: 0, term, under_way: Vec::new() });
-    assert_eq!(sim.planned() + 1, transition);
-}
-
 /// Otherwise two services with notifications could keep abandoning each other's plans.
 #[test]
 fn the_end_of_one_action_does_not_abandon_the_plan_for_another_service() {

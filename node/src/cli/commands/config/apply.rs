@@ -101,8 +101,8 @@ pub(super) fn run(arguments: &Args) -> Outcome {
         ),
         None => failure,
     })?;
-    if index.is_some_and(|index| message.is_some() && lacks_message(&live, index)) {
-        output::remark("warning: the change is in force, but the history has not got its message");
+    if index.is_some() && message.is_some() && live.is_file() {
+        output::remark("warning: a file has no history that could keep the message");
     }
     application.reviewed.unwrap_or(report).finish(&live, index.or(renamed), then, *json)
 }
@@ -112,14 +112,6 @@ fn message(text: &str) -> Result<String, String> {
         return Err(format!("it is longer than {MAX_MESSAGE} bytes: give only the subject"));
     }
     Ok(text.to_owned())
-}
-
-/// A file has no history, and a leader may end between a change and its message.
-fn lacks_message(live: &Live, index: u64) -> bool {
-    live.is_file()
-        || live.ask(|client| client.config_history(0, None)).is_ok_and(|versions| {
-            !versions.iter().any(|version| version.index == index && version.message.is_some())
-        })
 }
 
 /// The change that a manifest leads to, after its checks.

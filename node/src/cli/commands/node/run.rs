@@ -45,6 +45,9 @@ pub(crate) fn run(arguments: Args, policy: Arc<dyn Policy>) -> Outcome {
     arguments.logging.during(|| run_controller(&arguments, &policy))
 }
 
+/// Tells this program from others, whose engines may plan differently.
+const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("LOCKSTEP_BUILT_FROM"));
+
 fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
     if arguments.exit_with_stdin {
         exit_with_stdin();
@@ -56,7 +59,8 @@ fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
         let ended = run_to_end(daemon_runtime(&config, arguments.exit_with_stdin)?, async {
             let stop = signals()?;
             let path = arguments.file.config.clone();
-            let ended = daemon::run(config, path, executor.clone(), policy.clone(), stop).await;
+            let ended =
+                daemon::run(config, path, executor.clone(), policy.clone(), BUILD, stop).await;
             Ok::<_, Failure>(ended)
         })?;
         let error = match ended {

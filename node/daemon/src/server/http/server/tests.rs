@@ -58,7 +58,7 @@ async fn what_an_agent_changes_does_not_wait_for_a_leader() {
     let without_leader = async {
         // The question about the quorum stays without an answer.
         drop(messages.recv().await);
-        let Some(Message::Submit(_, reply)) = messages.recv().await else {
+        let Some(Message::Submit(.., reply)) = messages.recv().await else {
             panic!("it is submitted");
         };
         let _ = reply.send(Err(SubmitError::NotProposed("there is no leader".into())));

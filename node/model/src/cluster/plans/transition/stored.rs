@@ -130,6 +130,20 @@ impl Transition {
     pub fn is_outline(&self) -> bool {
         self.overtaking.is_outline
     }
+
+    /// Gives an outline the action of a synapse that the leader has ordered.
+    pub(in crate::cluster) fn fill_in(&mut self, synapse: u32, action: &GraphAction) {
+        let at = synapse as usize;
+        if !self.is_outline() || at >= self.planned_count() || self.unmet[at] == 0 {
+            return;
+        }
+        self.unmet[at] = 0;
+        Arc::make_mut(&mut self.by_action).insert(action.id, synapse);
+        Arc::make_mut(&mut self.graph).synapses[at].action = action.clone();
+        if self.progress[at] == Progress::Waiting {
+            self.ready.insert(synapse, &self.graph.synapses[at]);
+        }
+    }
 }
 
 /// An action that is not known. The engine's numbers begin at 1.
