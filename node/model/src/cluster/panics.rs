@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
-use super::command::Command;
+use super::command::{Command, Epoch};
 use super::plans::policy::Digest;
 use super::{Cluster, digest_of, status};
 
@@ -33,11 +33,14 @@ pub struct Panic {
 
 /// What a leader is deciding about.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Subject<'a> {
-    Command(&'a Command),
-    /// Its own work: the orders and commands that are due.
-    Round,
+pub(crate) struct Subject<'a> {
+    /// `None` for a round of its own work: the orders and commands that are due.
+    pub(crate) command: Option<&'a Command>,
+    pub(crate) state: StateVersion,
 }
+
+/// The number of plans, and the counters of the CIB.
+pub(crate) type StateVersion = (u64, Epoch, u64);
 
 impl Cluster {
     /// The inputs that have led to a panic during the hour before `now`, in seconds since the epoch.
@@ -49,7 +52,7 @@ impl Cluster {
     pub(crate) fn panic_for(&self, subject: Subject<'_>, now: i64) -> Option<&Panic> {
         // Almost always, nothing has to be encoded.
         self.panics(now).next()?;
-        self.panics.get(&self.digest_for(subject)).filter(|it| it.is_recent(now))
+        self.panics.get(&subject.digest()).filter(|it| it.is_recent(now))
     }
 
     /// Records a panic on a node. Returns the one of `others` that has to try next.
@@ -61,7 +64,7 @@ impl Cluster {
         mut others: impl Iterator<Item = &'n String>,
     ) -> Option<&'n String> {
         self.panics.retain(|_, it| it.is_recent(now));
-        let digest = self.digest_for(subject);
+        let digest = subject.digest();
         let mut failed_on = self.panics.remove(&digest).map(|it| it.failed_on).unwrap_or_default();
         if self.panics.len() >= KEPT {
             let oldest = self.panics.values().map(|it| it.at).min();
@@ -76,13 +79,8 @@ impl Cluster {
         next
     }
 
-    /// A plan and a round have the state as their input, so any change of it is worth another attempt.
-    fn digest_for(&self, subject: Subject<'_>) -> Digest {
-        let state = (self.planned(), self.epoch(), status::number(&self.cib, "num_updates"));
-        digest_of(&match subject {
-            Subject::Command(command) if !command.is_plan() => codec::encode(command),
-            _ => codec::encode(&(subject.words(), state)),
-        })
+    pub(crate) fn state_version(&self) -> StateVersion {
+        (self.planned(), self.epoch(), status::number(&self.cib, "num_updates"))
     }
 }
 
@@ -93,8 +91,16 @@ impl Panic {
 }
 
 impl Subject<'_> {
+    /// A plan and a round have the state as their input, so any change of it is worth another attempt.
+    fn digest(self) -> Digest {
+        digest_of(&match self.command {
+            Some(command) if !command.is_plan() => codec::encode(command),
+            _ => codec::encode(&(self.words(), self.state)),
+        })
+    }
+
     fn words(self) -> String {
-        let Self::Command(command) = self else { return "the leader's next step".to_owned() };
+        let Some(command) = self.command else { return "the leader's next step".to_owned() };
         match command {
             Command::Plan { .. } | Command::Overtake { .. } => "the next plan".to_owned(),
             Command::Report { node, report, .. } => {

@@ -112,7 +112,7 @@ impl Drafting {
         let shares = may_share_entry(&first);
         let others =
             std::iter::from_fn(|| self.requests.pop_front_if(|it| shares && may_share_entry(it)));
-        Work::Requests(std::iter::once(first).chain(others).collect())
+        Work::Commands(std::iter::once(first).chain(others).collect())
     }
 }
 
@@ -228,10 +228,7 @@ impl Controller {
 
     fn propose_next(&mut self, now: Moment, drafting: &mut Drafting, out: &mut Vec<Effect>) {
         let work = drafting.next_work();
-        let mut proposal = match self.decide_on_draft(now, drafting, &work) {
-            Ok(proposal) => proposal,
-            Err(culprit) => self.recover_from_panic(now, drafting, work, culprit.as_deref()),
-        };
+        let mut proposal = self.decide_or_recover(now, drafting, work);
         match proposal.records.front() {
             Some(first) => {
                 out.push(Effect::Propose(first.clone()));

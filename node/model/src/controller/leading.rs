@@ -438,7 +438,7 @@ impl Controller {
         }
     }
 
-    /// Proposes a report, unless it is already in the log or proposed.
+    /// Submits a report, unless it is already in the log or on its way there.
     fn pass_on(&mut self, now: Moment, node: &str, report: Report, out: &mut Vec<Effect>) {
         let (Some(peer), Some(leading)) = (self.peers.get(node), &mut self.leading) else {
             return;

@@ -1,5 +1,5 @@
 //! Requests that change something. Each becomes one command, and is answered when this controller
-//! has applied it. Invalid requests are refused before anything is proposed.
+//! has its entry. Invalid requests are refused before anything is proposed.
 
 use axum::Json;
 use axum::body::Bytes;

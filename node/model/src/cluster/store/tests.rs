@@ -1,9 +1,12 @@
-//! Patches are exact, and small.
+//! Patches are exact and small, and records keep their format.
 
 use lockstep_base::codec;
 use lockstep_engine::parse::{Document, Limits, Matches};
 
 use super::patch::Patch;
+use super::{Entry, Record};
+use crate::cluster::command::{Command, Lifetime, RequestId, Submission};
+use crate::cluster::testing::{Rig, Scripted};
 
 /// Edits a random place. Names and ids repeat, so that many siblings look alike.
 fn edit(document: &mut Document, below: &mut impl FnMut(usize) -> usize) {
@@ -60,4 +63,18 @@ fn a_patch_has_only_what_differs_and_fits_no_smaller_document() {
     let patch = Patch::between(&old, &new, &mut Matches::default());
     assert!(codec::encode(&patch).len() < 60, "{patch:?}");
     assert!(patch.apply(&mut document(&mut (0..999))).is_err());
+}
+
+/// Programs of one level read each other's records. If this fails, the format has changed, and needs a new level.
+#[test]
+fn the_bytes_of_a_record_have_not_changed() {
+    let mut committed = Rig::ready(&Scripted::new(Vec::new())).replicas.remove(0);
+    let (mut draft, mut entry) = (committed.draft(), Entry::default());
+    let (node, name, value) = ("n2".into(), "a".into(), Some("b".into()));
+    let command = Command::SetAttribute { node, name, value, lifetime: Lifetime::Transient };
+    let request = RequestId { controller: 3, number: 4 };
+    entry.decide(&mut draft, Submission::request(2_000, request, command));
+    let records = entry.seal(&committed, &mut draft, &mut Matches::default());
+    let encoded = [&Record::lead(7), &records[0]].map(|record| hex::encode(record.encode()));
+    assert_eq!(encoded, ["080007000000", "X"]);
 }

@@ -5,7 +5,7 @@ use lockstep_base::moment::Moment;
 use super::{Drafting, Proposal};
 use crate::cluster::command::{Command, Submission};
 use crate::cluster::fencing::news::FencingNews;
-use crate::cluster::panics::Subject;
+use crate::cluster::panics::{StateVersion, Subject};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::store::Entry;
 use crate::controller::round::Cause;
@@ -21,7 +21,16 @@ pub(super) enum Work {
         news: Vec<Submission>,
         needs_full_round: bool,
     },
-    Requests(Vec<Submission>),
+    /// Nothing follows them.
+    Commands(Vec<Submission>),
+}
+
+/// The decision that has ended with a panic.
+pub(super) struct Culprit {
+    /// `None` for a round.
+    pub(super) command: Option<Box<Command>>,
+    /// The version of the draft before it.
+    pub(super) state: StateVersion,
 }
 
 /// An entry that is being decided.
@@ -32,6 +41,8 @@ struct Decisions {
     effects: Vec<Effect>,
     /// Whether the last of the commands is being decided, or else a round.
     is_in_command: bool,
+    /// The version of the draft before that.
+    state: StateVersion,
     /// Whether the draft may have changed.
     has_changes: bool,
     /// Whether the next entry has to go on with the leader's work.
@@ -39,13 +50,13 @@ struct Decisions {
 }
 
 impl Controller {
-    /// After a panic, returns the command that has caused it, if any. The draft is then unusable.
+    /// After a panic, the draft is unusable.
     pub(super) fn decide_on_draft(
         &mut self,
         now: Moment,
         drafting: &mut Drafting,
         work: &Work,
-    ) -> Result<Proposal, Option<Box<Command>>> {
+    ) -> Result<Proposal, Culprit> {
         let Some((draft, matches)) = &mut drafting.draft else { return Ok(Proposal::default()) };
         let mut decisions = Decisions::default();
         std::mem::swap(&mut self.cluster, draft);
@@ -53,7 +64,8 @@ impl Controller {
         std::mem::swap(&mut self.cluster, draft);
         let Decisions { entry, mut decided, effects: held, is_in_command, .. } = decisions;
         if !has_ended {
-            return Err(decided.pop().filter(|_| is_in_command).map(|it| Box::new(it.command)));
+            let command = decided.pop().filter(|_| is_in_command).map(|it| Box::new(it.command));
+            return Err(Culprit { command, state: decisions.state });
         }
         // Comparing takes long in a large cluster, and most steps decide nothing.
         let records = decisions.has_changes.then(|| entry.seal(&self.cluster, draft, matches));
@@ -65,18 +77,19 @@ impl Controller {
     fn decide_all(&mut self, now: Moment, work: &Work, decisions: &mut Decisions) {
         let (news, needs_full_round) = match work {
             Work::News { news, needs_full_round } => (news, *needs_full_round),
-            Work::Requests(requests) => {
-                return requests.iter().for_each(|it| _ = self.decide(now, it.clone(), decisions));
+            Work::Commands(commands) => {
+                decisions.has_changes = true;
+                return commands.iter().for_each(|it| _ = self.decide(now, it.clone(), decisions));
             }
         };
         let mut causes = vec![if needs_full_round { Cause::Other } else { Cause::Nothing }];
-        if needs_full_round && !self.is_set_aside(Subject::Round, now) {
+        if needs_full_round && !self.is_set_aside(None, now, decisions) {
             decisions.has_changes |= decisions.entry.raise_level(&mut self.cluster);
             self.compare_greetings();
         }
         causes.extend(news.iter().map(|it| self.decide(now, it.clone(), decisions)));
         for _ in 0..MAX_ROUNDS {
-            if self.is_set_aside(Subject::Round, now) {
+            if self.is_set_aside(None, now, decisions) {
                 return;
             }
             let mut effects = Vec::new();
@@ -99,7 +112,7 @@ impl Controller {
     fn decide(&mut self, now: Moment, submission: Submission, decisions: &mut Decisions) -> Cause {
         decisions.decided.push(submission.clone());
         (decisions.is_in_command, decisions.has_changes) = (true, true);
-        let cause = if self.is_set_aside(Subject::Command(&submission.command), now) {
+        let cause = if self.is_set_aside(Some(&submission.command), now, decisions) {
             decisions.entry.set_aside(&mut self.cluster, &submission);
             Cause::Nothing
         } else {
@@ -114,7 +127,10 @@ impl Controller {
         cause
     }
 
-    fn is_set_aside(&self, subject: Subject<'_>, now: Moment) -> bool {
+    /// Looks at a command or a round before it is decided.
+    fn is_set_aside(&self, command: Option<&Command>, now: Moment, decisions: &mut Decisions) -> bool {
+        decisions.state = self.cluster.state_version();
+        let subject = Subject { command, state: decisions.state };
         self.cluster.panic_for(subject, now.at).is_some_and(|panic| panic.is_set_aside)
     }
 

@@ -175,3 +175,16 @@ fn a_request_is_refused_if_its_leader_panics_and_the_lead_does_not_move() {
     sim.end("n1", "1:1", 0);
     assert_eq!(sim.running_orders(), ["1:2"]);
 }
+
+#[test]
+fn a_plan_that_fails_everywhere_keeps_no_result_out_of_the_log() {
+    let mut sim = with_bug(&[1, 2, 3], |it| matches!(it, Command::Plan { transition: 2, .. }));
+    sim.end("n1", "1:1", 1);
+    assert_eq!(sim.controller(2).cluster().nodes()["n1"].applied, 1);
+    sim.elect(1);
+    sim.elect(2);
+    assert_eq!(set_aside(&sim), ["the next plan"]);
+    let records = sim.log_length();
+    sim.pass_time(900);
+    assert_eq!((sim.hand_overs.len(), sim.log_length()), (2, records), "it rests");
+}
