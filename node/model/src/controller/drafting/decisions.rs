@@ -17,10 +17,7 @@ const MAX_ROUNDS: usize = 8;
 /// The commands with which an entry begins.
 pub(super) enum Work {
     /// The leader's own work follows them.
-    News {
-        news: Vec<Submission>,
-        needs_full_round: bool,
-    },
+    News { news: Vec<Submission>, needs_full_round: bool },
     /// Nothing follows them.
     Commands(Vec<Submission>),
 }
@@ -128,7 +125,12 @@ impl Controller {
     }
 
     /// Looks at a command or a round before it is decided.
-    fn is_set_aside(&self, command: Option<&Command>, now: Moment, decisions: &mut Decisions) -> bool {
+    fn is_set_aside(
+        &self,
+        command: Option<&Command>,
+        now: Moment,
+        decisions: &mut Decisions,
+    ) -> bool {
         decisions.state = self.cluster.state_version();
         let subject = Subject { command, state: decisions.state };
         self.cluster.panic_for(subject, now.at).is_some_and(|panic| panic.is_set_aside)

@@ -48,7 +48,12 @@ impl Controller {
         proposal
     }
 
-    pub(super) fn decide_or_recover(&mut self, now: Moment, drafting: &mut Drafting, work: Work) -> Proposal {
+    pub(super) fn decide_or_recover(
+        &mut self,
+        now: Moment,
+        drafting: &mut Drafting,
+        work: Work,
+    ) -> Proposal {
         self.decide_on_draft(now, drafting, &work)
             .unwrap_or_else(|culprit| self.recover_from_panic(now, drafting, work, &culprit))
     }
