@@ -301,6 +301,10 @@ impl World {
     pub(super) fn end_all_greys(&mut self) {
         for (grey, _) in self.greys.active.clone() {
             self.end_grey(grey);
+            // Its end is part of the fault, and must not come after all faults are over.
+            if let Grey::EndingExecutor(machine) = grey {
+                self.end_process(machine, Part::Executor, true);
+            }
         }
     }
 

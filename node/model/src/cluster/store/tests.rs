@@ -76,5 +76,11 @@ fn the_bytes_of_a_record_have_not_changed() {
     entry.decide(&mut draft, Submission::request(2_000, request, command));
     let records = entry.seal(&committed, &mut draft, &mut Matches::default());
     let encoded = [&Record::lead(7), &records[0]].map(|record| hex::encode(record.encode()));
-    assert_eq!(encoded, ["080007000000", "X"]);
+    let changes = concat!(
+        "080000059913050b6e756d5f757064617465730131000102000102000103147472616e7369656e745f617474",
+        "726962757465730502696401320313696e7374616e63655f6174747269627574657305026964087374617475",
+        "732d3203066e7670616972050269640a7374617475732d322d6105046e616d650161050576616c7565016204",
+        "040404040104fba00f000107026e3201610101620103040001010100",
+    );
+    assert_eq!(encoded, ["080007000000", changes]);
 }

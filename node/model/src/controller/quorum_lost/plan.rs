@@ -53,8 +53,12 @@ impl Situation<'_> {
         let cib = Cow::Owned(seen_from(cluster, node, now));
         let mut cib = status::pacemaker::in_force(cib).into_owned();
         let time = Timestamp { seconds: now.at, offset: now.utc_offset };
+        // The log may end before this node's first arrival.
+        if goal == Goal::Leave || !cluster.nodes().contains_key(node) {
+            let (id, _) = status::ensure_node(&mut cib, node);
+            status::node_joined(&mut cib, &id, node, now.at, false);
+        }
         if goal == Goal::Leave {
-            // First, because the state may not know this node yet.
             shut_down_as_last_node(&mut cib, cluster, node, now);
         }
         let unblocked = inventory.map(|_| self.forget_blocked_stops(&mut cib, time));
@@ -162,8 +166,6 @@ fn forget_lost_nodes(cib: &mut Document, cluster: &Cluster) {
 /// Makes `node` the last node of its cluster, and asks it to shut down. Its stops then depend neither on other nodes
 /// nor on `no-quorum-policy`.
 fn shut_down_as_last_node(cib: &mut Document, cluster: &Cluster, node: &str, now: Moment) {
-    let (id, _) = status::ensure_node(cib, node);
-    status::node_joined(cib, &id, node, now.at, false);
     attributes::set_transient(cib, node, SHUTDOWN, Some(&now.at.max(1).to_string()));
     for other in status::node_names(cib) {
         let id = status::node_id(cib, &other);

@@ -357,6 +357,17 @@ fn what_only_the_executor_knows_to_run_is_stopped() {
 }
 
 #[test]
+fn a_node_whose_log_ends_before_its_first_arrival_stops_its_services() {
+    let mut sim = follower(1, Arc::new(Engine));
+    sim.commit(Command::ReplaceConfig { expected: None, cib: VM.into() });
+    sim.commit_node_up("n2", 2, 1);
+    sim.commit_plan();
+    let running = [("vm".to_owned(), inventory().running["web"].clone())].into();
+    sim.inventory = Some(Inventory { newest_transition: 9, running });
+    assert_eq!(lose_quorum(&mut sim).0, ["stop vm"]);
+}
+
+#[test]
 fn an_executor_that_still_followed_a_leader_is_asked_again() {
     let mut sim = planned(&[step("db_stop_0", "n1", &[])]);
     sim.inventory = None;
