@@ -233,7 +233,7 @@ impl Sim {
         }
     }
 
-    /// Adds a record to the log, whoever has made it.
+    /// Adds a record to the log, from any leader.
     pub fn append(&mut self, record: &crate::cluster::store::Record) {
         self.log.push(record.encode());
         self.settle();
