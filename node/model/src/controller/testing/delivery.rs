@@ -131,11 +131,8 @@ impl Sim {
     }
 
     fn forward(&mut self, from: usize, submission: Box<Submission>) {
-        match self.leader.filter(|_| self.is_running(from)) {
-            Some(leader) => {
-                self.mail.push_back(Parcel::ToController(leader, Input::Forwarded(submission)))
-            }
-            None => {}
+        if let Some(leader) = self.leader.filter(|_| self.is_running(from)) {
+            self.mail.push_back(Parcel::ToController(leader, Input::Forwarded(submission)));
         }
     }
 

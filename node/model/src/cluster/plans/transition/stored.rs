@@ -62,7 +62,7 @@ impl StoredPlan {
             inputs,
             missing_inputs: Vec::new(),
         }));
-        let input = Some(input).filter(|_| !is_outline);
+        let input = (!is_outline).then_some(input);
         let mut plan =
             Transition::of_graph(self.number, head.index, now, (graph, digest), overtaking, input);
         plan.leaders_digest = self.digest;
