@@ -67,8 +67,14 @@ impl Controller {
         let handle = runtime.handle().clone();
         std::thread::spawn(move || {
             let (_keep, stop) = tokio::sync::watch::channel(0);
-            let ended =
-                handle.block_on(daemon::run(config, path, executor, Arc::new(Engine), stop));
+            let ended = handle.block_on(daemon::run(
+                config,
+                path,
+                executor,
+                Arc::new(Engine),
+                "fuzz",
+                stop,
+            ));
             panic!("the controller has ended: {ended:?}");
         });
         let controller = Self { runtime, folder, files, address, api, page };
