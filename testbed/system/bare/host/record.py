@@ -15,7 +15,9 @@ import services
 SIGHTINGS = Path("/testbed/sightings")
 ALLOWED_FENCINGS = Path("/testbed/allowed-fencings")
 WITNESS = Path("/testbed/witness.jsonl")
-WATCHER = "setsid --fork /testbed/bin/bare watch"
+# The time of this file is before the start of Lockstep, which may be quicker than the watcher's.
+WATCHED_SINCE = Path("/run/watched-since")
+WATCHER = f"sh -c 'touch {WATCHED_SINCE}; setsid --fork /testbed/bin/bare watch'"
 
 
 @dataclass
@@ -53,7 +55,7 @@ def watch() -> None:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         return
-    booted = time.time()
+    booted = WATCHED_SINCE.stat().st_mtime
     since: dict[str, float] = {}
     while True:
         before = time.monotonic()
