@@ -110,9 +110,12 @@ impl Drafting {
         };
         self.needs_full_round = true;
         let shares = may_share_entry(&first);
-        let others =
-            std::iter::from_fn(|| self.requests.pop_front_if(|it| shares && may_share_entry(it)));
-        Work::Commands(std::iter::once(first).chain(others).collect())
+        let count = self.requests.iter().take_while(|it| shares && may_share_entry(it)).count();
+        // An entry has one author.
+        let (own, foreign): (Vec<_>, Vec<_>) =
+            self.requests.drain(..count).partition(|it| it.signature == first.signature);
+        foreign.into_iter().rev().for_each(|it| self.requests.push_front(it));
+        Work::Commands(std::iter::once(first).chain(own).collect())
     }
 }
 
@@ -120,11 +123,10 @@ const LOG_REFUSES: &str = "the leader's log takes nothing now";
 
 /// Agents set many attributes, and nothing refers to the index of one.
 fn may_share_entry(submission: &Submission) -> bool {
-    let is_attribute = matches!(
+    matches!(
         submission.command,
         Command::SetAttribute { lifetime: Lifetime::Transient, .. } | Command::HoldAttribute { .. }
-    );
-    is_attribute && submission.signature.author.is_none()
+    )
 }
 
 impl Controller {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::cluster::Refusal;
+use crate::cluster::command::{RequestId, Submission};
 use crate::cluster::plans::transition::Progress;
 
 fn chain() -> [Step; 2] {
@@ -187,4 +188,30 @@ fn a_plan_that_fails_everywhere_keeps_no_result_out_of_the_log() {
     let records = sim.log_length();
     sim.pass_time(900);
     assert_eq!((sim.hand_overs.len(), sim.log_length()), (2, records), "it rests");
+}
+
+#[test]
+fn the_attributes_of_one_author_share_an_entry() {
+    let mut sim = Sim::running(&[&[]]);
+    sim.log_swallows = true;
+    let first = proposed(sim.submit(0, forget_fencings()));
+    for (number, user) in (100..).zip(["ann", "bob", "ann"]) {
+        let (node, name, lifetime) = ("n1".into(), format!("a{number}"), Lifetime::Transient);
+        let command = Command::SetAttribute { node, name, value: Some("1".into()), lifetime };
+        let mut submission = Submission::request(0, RequestId { controller: 1, number }, command);
+        submission.signature.author = Some((user.into(), "n1".into()));
+        sim.deliver(0, Input::Submit(Box::new(submission)));
+    }
+    sim.log_swallows = false;
+    sim.append(&first[0]);
+    sim.pass_time(100);
+    let signed = sim.events.iter().filter_map(|it| match it {
+        What::Signed { index, user, .. } => Some((*index, user.as_str())),
+        _ => None,
+    });
+    let signed = Vec::from_iter(signed);
+    let [(first, "ann"), (second, "ann"), (third, "bob")] = signed[..] else {
+        panic!("{signed:?}")
+    };
+    assert!(first == second && second < third, "{signed:?}");
 }
