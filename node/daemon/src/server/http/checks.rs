@@ -145,7 +145,8 @@ impl Checks {
         machine: &Machine,
     ) -> Option<Answer> {
         let mut settings = Arc::unwrap_or_clone(self.settings(core).await?);
-        if !machine.is_controller {
+        // Each worker asks after each change, and this search goes through all services.
+        if !machine.is_controller && settings.values().any(|it| it.check.is_some()) {
             let node = machine.node.clone();
             let own = core.ask(move |view| view.cluster().claimed_services(&node)).await?;
             for (_, watching) in settings.iter_mut().filter(|(id, _)| !own.contains(*id)) {
