@@ -30,6 +30,10 @@ impl Person {
 
     /// The name of the user with this id. Groups take longer to look up.
     pub fn name_of(uid: u32) -> Option<String> {
+        // Agents are root, and each of their changes would start a process.
+        if uid == 0 {
+            return Some("root".to_owned());
+        }
         Some(id("-un", &uid.to_string())?.trim().to_owned())
     }
 
