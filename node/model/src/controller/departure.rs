@@ -83,6 +83,8 @@ struct Facts {
     is_online: bool,
     /// Whether there is no leader, and an election would be over.
     is_alone: bool,
+    /// Whether the others may only be cut off for a moment. They would fence the node unless they learn that it has left.
+    others_may_return: bool,
     is_overdue: bool,
     others_leave: bool,
     /// Whether the request is recent, and the others have no quorum without this controller.
@@ -98,7 +100,11 @@ impl Facts {
             }
             Services::Running if self.is_alone => Departure::Waits(Awaited::OwnStops),
             Services::Running => Departure::Waits(Awaited::Cluster),
-            Services::Stopped if self.is_alone || self.is_overdue => Departure::Done,
+            Services::Stopped if self.is_overdue => Departure::Done,
+            Services::Stopped if self.is_online && self.others_may_return => {
+                Departure::Waits(Awaited::Log)
+            }
+            Services::Stopped if self.is_alone => Departure::Done,
             Services::Stopped if self.is_online => Departure::Waits(Awaited::Log),
             Services::Stopped if self.others_leave => Departure::Waits(Awaited::Others),
             Services::Stopped if self.others_may_follow => Departure::Waits(Awaited::Requests),
@@ -285,6 +291,7 @@ impl Controller {
             services: self.services(leaving, now),
             is_online: self.is_online(node) || self.sign_off_command(node).is_some(),
             is_alone: self.is_alone(now),
+            others_may_return: self.may_be_cut_off(now),
             is_overdue: now.monotonic_ms >= self.deadline_ms(leaving),
             others_leave: self.others(node).any(|other| self.is_leaving(other)),
             others_may_follow: is_needed

@@ -168,6 +168,17 @@ impl Controller {
         since_ms.is_some_and(|since_ms| now.monotonic_ms.saturating_sub(since_ms) >= wait_ms)
     }
 
+    /// Whether missing nodes may have a quorum, and do not count this node as lost yet.
+    pub(super) fn may_be_cut_off(&self, now: Moment) -> bool {
+        let lost_for_ms = |lost: &QuorumLost| now.monotonic_ms.saturating_sub(lost.since_ms);
+        self.has_had_quorum
+            && self
+                .quorum_lost
+                .as_ref()
+                .is_some_and(|it| lost_for_ms(it) < self.settings.node_lost_ms)
+            && self.cluster.nodes().keys().any(|node| self.is_missing(node))
+    }
+
     /// The connections to close now, once for each loss of quorum. Executors follow the last leader until their
     /// connections to it end, and refuse their own controllers meanwhile. Even in a pair, an executor may reach
     /// a controller that its own one does not hear.

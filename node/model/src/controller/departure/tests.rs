@@ -4,6 +4,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::*;
 use crate::cluster::view;
+use crate::controller::Input;
 use crate::controller::testing::Sim;
 use crate::sample::Sample;
 
@@ -71,13 +72,14 @@ fn expected_nodes(sim: &Sim) -> usize {
 fn all_facts() -> impl Iterator<Item = Facts> {
     let states = [Services::Running, Services::Stopped, Services::Stuck("why".into())];
     states.into_iter().flat_map(|services| {
-        (0..32).map(move |bits| Facts {
+        (0..64).map(move |bits| Facts {
             services: services.clone(),
             is_online: bits & 1 != 0,
             is_alone: bits & 2 != 0,
             is_overdue: bits & 4 != 0,
             others_leave: bits & 8 != 0,
             others_may_follow: bits & 16 != 0,
+            others_may_return: bits & 32 != 0,
         })
     })
 }
@@ -89,6 +91,7 @@ fn every_decision_keeps_the_rules_of_a_departure() {
         let (has_stopped, waits) =
             (facts.services == Services::Stopped, matches!(next, Departure::Waits(_)));
         let is_of_use = facts.is_online || facts.others_leave || facts.others_may_follow;
+        let is_heard = !facts.is_alone || facts.is_online && facts.others_may_return;
         let rules = [
             (has_stopped || next != Departure::Done, "success means that all has stopped"),
             (!has_stopped || !matches!(next, Departure::GivesUp(_)), "a stopped node succeeds"),
@@ -98,7 +101,7 @@ fn every_decision_keeps_the_rules_of_a_departure() {
                 "stops get their time",
             ),
             (
-                !has_stopped || waits == (is_of_use && !facts.is_alone && !facts.is_overdue),
+                !has_stopped || waits == (is_of_use && is_heard && !facts.is_overdue),
                 "a stopped node votes exactly as long as that helps",
             ),
         ];
@@ -382,4 +385,19 @@ fn no_node_is_shown_as_lost_while_an_election_may_still_end() {
     assert_eq!(partition(&sim, 0), [own, "n2: db Started", "n3: db Started"]);
     sim.run(3_000);
     assert_eq!(partition(&sim, 0), [own]);
+}
+
+#[test]
+fn a_node_that_has_stopped_without_a_quorum_signs_off_if_the_others_return_before_it_is_lost() {
+    let mut sim = running(3, "stop");
+    sim.deliver(0, Input::Timeouts { node_lost_ms: 10_000, quorum_lost_ms: 5_000 });
+    sim.cut_power(&[1, 2]);
+    sim.stop_machine(0);
+    sim.run(8_000);
+    assert!(sim.is_quiet(0));
+    assert_eq!(sim.controller(0).departure(), Some(&Departure::Waits(Awaited::Log)));
+    sim.boot_machine(1);
+    sim.run(8_000);
+    assert_eq!(sim.exit_of(0), Some((Departure::Done, true)));
+    assert!(status::has_left_in_order(sim.replay_log().cluster().cib(), "n1"));
 }
