@@ -1,6 +1,6 @@
 //! Encodes structures for the network and the disk.
 //!
-//! No other module uses bincode, which is unmaintained: to replace it, change this file and the
+//! Only `types::coding` also uses bincode, which is unmaintained: to replace it, change both files and the
 //! version bytes. Every encoded value begins with a version byte. Decoding never takes more memory
 //! than a small multiple of the input, and refuses trailing bytes.
 

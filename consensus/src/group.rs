@@ -264,7 +264,7 @@ impl Group {
             Input::ReadIndex { id } => self.read_index(id),
             Input::ChangeMembers { id, change } => self.change_members(id, &change),
             Input::TransferLeader { id, to } => self.transfer_leader(id, to),
-            Input::PrepareTakeOver { id, is_forced } => self.prepare_take_over(id, is_forced),
+            Input::PrepareTakeOver { id, basis } => self.prepare_take_over(id, basis),
             Input::TakeOver { id, attempt, ended } => self.take_over(id, attempt, &ended),
             Input::Persisted { upto } => self.writes.durable(upto),
             Input::Campaign => self.campaign(),

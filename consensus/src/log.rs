@@ -122,6 +122,8 @@ pub enum Damage {
     Repaired(String),
     /// The member may lack what it has acknowledged. It does not vote until a leader has sent it the log.
     Lost(String),
+    /// The same, although the files are sound: the application wants the leader's log instead.
+    GivenUp,
 }
 
 /// Why the data folder cannot be used, or not any more.

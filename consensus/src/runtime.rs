@@ -23,7 +23,7 @@ pub use handle::{
 
 use self::driver::Doubts;
 use crate::group::{bootstrap, bootstrapped};
-use crate::log::{DiskFolder, Identity, LogSizes, LogStore, Recovered, Store};
+use crate::log::{Damage, DiskFolder, Identity, LogSizes, LogStore, Recovered, Store};
 use crate::transport::{Folders, Peering};
 use crate::types::{HardState, Members};
 
@@ -53,7 +53,7 @@ pub async fn start_through(
     config: RuntimeConfig,
     peering: Peering,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
-    open_and_start(config, peering, false).await
+    open_and_start(config, peering, Files::Trusted).await
 }
 
 /// [`start_through`], with a data folder that may be a copy. The member begins
@@ -62,20 +62,41 @@ pub async fn start_on_probation(
     config: RuntimeConfig,
     peering: Peering,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
-    open_and_start(config, peering, true).await
+    open_and_start(config, peering, Files::MayBeCopy).await
+}
+
+/// [`start_through`], as a member that has lost its log. The files are replaced once a leader has offered its own.
+pub async fn start_without_log(
+    config: RuntimeConfig,
+    peering: Peering,
+) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
+    open_and_start(config, peering, Files::GivenUp).await
+}
+
+/// What the application thinks of the data folder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Files {
+    Trusted,
+    MayBeCopy,
+    GivenUp,
 }
 
 async fn open_and_start(
     config: RuntimeConfig,
     peering: Peering,
-    may_be_copy: bool,
+    files: Files,
 ) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     config.validate()?;
     let identity = Identity { cluster_id: config.cluster_id.clone(), node_id: config.node_id };
     let path = config.data_dir.clone();
     let open = move || {
         let folder = DiskFolder::open(path.clone())?;
-        let opened = LogStore::open_mending(folder, &identity, LogSizes::default())?;
+        let opened = if files == Files::GivenUp {
+            let (store, lost) = LogStore::open_to_replace(folder, &identity, LogSizes::default());
+            (store, lost, Some(Damage::GivenUp))
+        } else {
+            LogStore::open_mending(folder, &identity, LogSizes::default())?
+        };
         // The time of its making tells one folder from another of the same member.
         let folders = Folders::open(&path, now_ns()).map_err(StartError::Folders)?;
         Ok::<_, StartError>((opened, folders))
@@ -86,7 +107,8 @@ async fn open_and_start(
         Err(panicked) => std::panic::resume_unwind(panicked.into_panic()),
     };
     damage.iter().for_each(disk::log_damage);
-    start_after(Doubts { damage, may_be_copy }, config, peering, folders, store, recovered)
+    let doubts = Doubts { damage, may_be_copy: files == Files::MayBeCopy };
+    start_after(doubts, config, peering, folders, store, recovered)
 }
 
 /// [`start`], with everything that it needs there already. A new group is bootstrapped through the

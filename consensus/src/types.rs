@@ -4,6 +4,8 @@
 //! These are our own structures. They are what goes over the network and to disk (through
 //! [`crate::codec`]); raft's own types stay behind [`crate::group`].
 
+mod coding;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -77,7 +79,7 @@ impl HardState {
 ///
 /// Outside of a membership change `outgoing` and `learners_next` are empty. During one (joint
 /// consensus) a decision needs a majority of `voters` and a majority of `outgoing`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// Members that vote.
     pub voters: BTreeSet<NodeId>,
@@ -95,6 +97,8 @@ pub struct Members {
     pub names: BTreeMap<NodeId, String>,
     /// The id for the next new member: ids below it were given out, and are never given out again.
     pub next_id: NodeId,
+    /// The index of a take-over [on trust](Basis::Trust), until the voters change again.
+    pub apart_since: Option<u64>,
 }
 
 impl Members {
@@ -140,10 +144,10 @@ impl Members {
         self.voters.contains(&id) || self.outgoing.contains(&id)
     }
 
-    /// The members after a take-over. Participants vote from then on, unless an entry before it, which it has
-    /// committed, removes them.
-    pub fn taken_over(&self, take_over: &TakeOver) -> Members {
-        let TakeOver { voters, is_forced } = take_over;
+    /// The members after the take-over at this index. Participants vote from then on, unless an entry before it, which
+    /// it has committed, removes them.
+    pub fn taken_over(&self, index: u64, take_over: &TakeOver) -> Members {
+        let TakeOver { voters, basis } = take_over;
         let all = self.ids();
         let voters = if all.is_disjoint(voters) {
             voters
@@ -156,9 +160,10 @@ impl Members {
             outgoing: BTreeSet::new(),
             learners_next: BTreeSet::new(),
             auto_leave: false,
+            apart_since: (*basis == Basis::Trust).then_some(index),
             ..self.clone()
         };
-        if *is_forced {
+        if *basis == Basis::Force {
             after.learners.clear();
             after.addresses.retain(|id, _| voters.contains(id));
             after.names.retain(|id, _| voters.contains(id));
@@ -239,9 +244,18 @@ pub struct MembersChange {
 pub struct TakeOver {
     /// The voters from here on.
     pub voters: BTreeSet<NodeId>,
-    /// Whether an operator gave the others up. Then they are no members any more, because what they
-    /// have may contradict what is decided from here on; else they are learners, and catch up.
-    pub is_forced: bool,
+    pub basis: Basis,
+}
+
+/// What a take-over rests on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Basis {
+    /// The others were switched off. They become learners, and catch up.
+    Fencing,
+    /// An operator has given the others up. They are removed, because their logs may contradict this one.
+    Force,
+    /// The other one of a pair is silent. It becomes a learner, but may be going on alone, too.
+    Trust,
 }
 
 /// The part of the log that a snapshot replaces.

@@ -73,6 +73,7 @@ impl Controller {
                 executor,
                 Arc::new(Engine),
                 "fuzz",
+                daemon::Log::Own,
                 stop,
             ));
             panic!("the controller has ended: {ended:?}");

@@ -121,6 +121,7 @@ struct HostileMembers {
     auto_leave: bool,
     addresses: u8,
     next_id: Number,
+    apart_since: Option<u64>,
 }
 
 impl HostileMembers {
@@ -135,6 +136,7 @@ impl HostileMembers {
             addresses: set(self.addresses).map(|id| (id, format!("node-{id}:1"))).collect(),
             names: Default::default(),
             next_id: self.next_id.near(8),
+            apart_since: self.apart_since,
         }
     }
 }

@@ -74,7 +74,11 @@ pub(super) fn members_after(before: &Members, change: &MembersChange, conf: &Con
         addresses: before.addresses.clone(),
         names: before.names.clone(),
         next_id: before.next_id,
+        apart_since: None,
     };
+    if after.voters == before.voters && !after.is_joint() && !after.learners.is_empty() {
+        after.apart_since = before.apart_since;
+    }
     for step in &change.steps {
         if let MemberStep::AddVoter { id, address, name }
         | MemberStep::AddLearner { id, address, name } = step

@@ -98,7 +98,7 @@ pub(super) fn members_at(
     entry: &eraftpb::Entry,
 ) -> Result<Members, Box<dyn std::error::Error>> {
     if entry.get_entry_type() == EntryType::EntryConfChange {
-        return Ok(before.taken_over(&take_over(&entry.context)?));
+        return Ok(before.taken_over(entry.index, &take_over(&entry.context)?));
     }
     let change = members_change(&entry.context).unwrap_or_default();
     let mut raft = raft_of(config, before)?;

@@ -11,7 +11,11 @@ use crate::message::{Body, Message, Plain};
 
 impl Group {
     pub(super) fn hear(&mut self, message: Message) {
-        if self.has_given_up(message.from) {
+        let is_of_leader = matches!(
+            message.body,
+            Body::Plain(Plain::Append { .. } | Plain::Heartbeat { .. }) | Body::Snapshot(_)
+        );
+        if self.has_given_up(message.from) || is_of_leader && self.is_apart() {
             return;
         }
         let raft = &self.node.raft;

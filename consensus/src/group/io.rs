@@ -8,7 +8,7 @@ use thiserror::Error;
 use super::takeover::NoTakeOver;
 use crate::log::Batch;
 use crate::message::Message;
-use crate::types::{Committed, Members, MembersChange, NodeId, RoleChange, Snapshot};
+use crate::types::{Basis, Committed, Members, MembersChange, NodeId, RoleChange, Snapshot};
 
 /// An event or a request for a member.
 #[derive(Clone, Debug)]
@@ -46,8 +46,7 @@ pub enum Input {
     PrepareTakeOver {
         /// Chosen by the caller, unique among open requests.
         id: u64,
-        /// Whether an operator forces the take-over, even if committed entries may be lost.
-        is_forced: bool,
+        basis: Basis,
     },
     /// Continue without the absent voters, which are off. Answered by an [`Apply::Members`] with this
     /// id, or refused.

@@ -151,7 +151,7 @@ impl Group {
         let now = self.members.now_shared();
         if entry.get_entry_type() == EntryType::EntryConfChange {
             let take_over = take_over(&entry.context).map_err(|error| error.to_string())?;
-            let members = now.taken_over(&take_over);
+            let members = now.taken_over(entry.index, &take_over);
             self.note_given_up(&now, &members);
             self.counts_by_log = true;
             return Ok(members);

@@ -42,7 +42,12 @@
 //! would need one of the participants, and the other half, if it tried the same, has processes that
 //! ended in between and are not in step (`in_step`). The proof is in
 //! `docs/internals/decisions/0012-take-over-by-half.md`.
+//!
+//! One of a pair may also take over [on trust](Basis::Trust), which gives up that guarantee. It is then *apart*, and
+//! follows no leader. If both have done that, the application has one of them
+//! [give up its log](crate::runtime::start_without_log).
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -57,7 +62,7 @@ use super::io::Rejection;
 use super::takeover_poll::Watch;
 use super::{Group, convert};
 use crate::message::{Body, Message, Plain, TakeOverPoll};
-use crate::types::{Members, NodeId, TakeOver};
+use crate::types::{Basis, Members, NodeId, TakeOver};
 
 /// Time limit for the answers of the others, in election timeouts.
 const PATIENCE: u64 = 5;
@@ -113,6 +118,8 @@ pub enum NoTakeOver {
     /// An odd number of voters has no halves.
     #[error("{voters} voters have no halves: more than half of them must be there")]
     Odd { voters: usize },
+    #[error("only one of two voters may go on without fencing")]
+    NoPair,
     /// Fewer than half are left.
     #[error("{reached} of {voters} voters are left, and half of them must be there")]
     LessThanHalf {
@@ -175,6 +182,7 @@ pub(super) struct Attempt {
     /// Mark that tells messages of this attempt from those of others.
     pub(super) mark: Bytes,
     pub(super) prepared: Prepared,
+    basis: Basis,
     /// The other voters that have agreed to watch.
     pub(super) watching: BTreeSet<NodeId>,
     pub(super) stage: Stage,
@@ -198,18 +206,19 @@ pub(super) enum Stage {
 }
 
 impl Group {
-    pub(super) fn prepare_take_over(&mut self, id: u64, is_forced: bool) {
+    pub(super) fn prepare_take_over(&mut self, id: u64, basis: Basis) {
         let earlier = self.take_overs.attempt.as_ref().map(|open| open.stage);
         if matches!(earlier, Some(Stage::Confirmed | Stage::Claims)) {
             self.effects.rejected.push((id, Rejection::Busy));
             return;
         }
-        match self.may_take_over(is_forced) {
+        match self.may_take_over(basis) {
             Ok(prepared) => {
                 let attempt = Attempt {
                     request: id,
                     mark: self.requests.next_mark(),
                     prepared,
+                    basis,
                     watching: BTreeSet::new(),
                     stage: Stage::Asks,
                     since: self.ticks,
@@ -225,7 +234,8 @@ impl Group {
     }
 
     /// The conditions, in the order in which they help an operator most.
-    fn may_take_over(&mut self, is_forced: bool) -> Result<Prepared, NoTakeOver> {
+    fn may_take_over(&mut self, basis: Basis) -> Result<Prepared, NoTakeOver> {
+        let is_forced = basis == Basis::Force;
         let members = self.members.now_shared();
         let me = self.config.id;
         // With force, also a member that gave its vote back or never had one: there may be no
@@ -251,6 +261,9 @@ impl Group {
         if !is_forced {
             if all % 2 == 1 {
                 return Err(NoTakeOver::Odd { voters: all });
+            }
+            if basis == Basis::Trust && all != 2 {
+                return Err(NoTakeOver::NoPair);
             }
             if 2 * reached < all {
                 return Err(NoTakeOver::LessThanHalf { reached, voters: all });
@@ -431,6 +444,19 @@ impl Group {
         self.take_overs.given_up.contains(&peer)
     }
 
+    /// Whether this member has taken over on trust, and its log has given no other one a vote since. Another leader then
+    /// has another log.
+    pub(super) fn is_apart(&self) -> bool {
+        let mut last = Cow::Borrowed(self.members.now());
+        let open = self.node.store().after(self.node.raft.raft_log.applied);
+        for entry in open.filter(|entry| entry.get_entry_type() != EntryType::EntryNormal) {
+            if let Ok(after) = members_at(&self.config, &last, entry) {
+                last = Cow::Owned(after);
+            }
+        }
+        last.apart_since.is_some() && last.is_voter(self.config.id)
+    }
+
     /// Records the members that a take-over has removed.
     pub(super) fn note_given_up(&mut self, before: &Members, after: &Members) {
         let left_out = before.ids().into_iter().filter(|id| !after.contains(*id));
@@ -503,9 +529,7 @@ const FORCED_ROUNDS: u64 = 4_096;
 impl Attempt {
     /// The take-over that this member proposes, once the absent voters are off.
     fn claims(&self) -> Option<TakeOver> {
-        (self.stage == Stage::Claims).then(|| TakeOver {
-            voters: self.prepared.voters.clone(),
-            is_forced: self.prepared.risk.is_some(),
-        })
+        (self.stage == Stage::Claims)
+            .then(|| TakeOver { voters: self.prepared.voters.clone(), basis: self.basis })
     }
 }

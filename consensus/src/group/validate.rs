@@ -192,6 +192,7 @@ pub(super) fn check_members(members: &Members) -> Check {
         addresses,
         names,
         next_id,
+        apart_since: _,
     } = members;
     ensure(!voters.is_empty(), "a group without voters")?;
     ensure(!members.contains(0), "member 0")?;

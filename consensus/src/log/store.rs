@@ -61,6 +61,14 @@ impl<F: Folder> LogStore<F> {
         Ok((store, recovered, damage))
     }
 
+    /// Begins with [`HardState::LOST`], whatever the files have. They stay as they are until the first write.
+    pub fn open_to_replace(folder: F, identity: &Identity, sizes: LogSizes) -> (Self, Recovered) {
+        let mut store = Self::closed(folder, identity, sizes);
+        store.content.log.hard_state = HardState::LOST;
+        let recovered = store.content.recovered(None);
+        (store, recovered)
+    }
+
     fn closed(folder: F, identity: &Identity, sizes: LogSizes) -> Self {
         Self { folder, identity: identity.clone(), sizes, wal: None, content: Content::default() }
     }

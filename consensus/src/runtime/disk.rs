@@ -132,6 +132,7 @@ fn scrub(store: &mut impl Store, events: &UnboundedSender<DiskEvent>) -> Result<
 
 pub(super) fn log_damage(damage: &Damage) {
     match damage {
+        Damage::GivenUp => {}
         Damage::Repaired(finding) => {
             tracing::warn!(finding, "the log was damaged, and is repaired; nothing was lost");
         }

@@ -331,8 +331,8 @@ impl Driver {
             Request::ChangeMembers { change, reply } => {
                 (Input::ChangeMembers { id, change }, Reply::Index(reply))
             }
-            Request::PrepareTakeOver { is_forced, reply } => {
-                let input = Input::PrepareTakeOver { id, is_forced };
+            Request::PrepareTakeOver { basis, reply } => {
+                let input = Input::PrepareTakeOver { id, basis };
                 (input, Reply::Prepared(reply))
             }
             Request::TakeOver { attempt, ended, reply } => {

@@ -10,7 +10,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::group::Rejection;
 use crate::group::takeover::Prepared;
 use crate::log::Damage;
-use crate::types::{BOOTSTRAP_INDEX, Committed, Members, MembersChange, NodeId, Role, RoleChange};
+use crate::types::{
+    BOOTSTRAP_INDEX, Basis, Committed, Members, MembersChange, NodeId, Role, RoleChange,
+};
 
 /// Position of a command in the log, once it is committed.
 pub type CommitIndex = u64;
@@ -203,7 +205,7 @@ pub(super) enum Request {
         reply: oneshot::Sender<Result<CommitIndex, ProposeError>>,
     },
     PrepareTakeOver {
-        is_forced: bool,
+        basis: Basis,
         reply: oneshot::Sender<Result<Prepared, ProposeError>>,
     },
     TakeOver {
@@ -271,12 +273,11 @@ impl Handle {
     }
 
     /// Asks whether the remaining voters may continue without the missing ones, and which members
-    /// have to be more for that: see [`crate::group::takeover`]. `is_forced` is for an operator who
-    /// gives the missing ones up; [`Prepared::risk`] says what that may cost.
-    pub async fn prepare_take_over(&self, is_forced: bool) -> Result<Prepared, ProposeError> {
+    /// have to be off for that: see [`crate::group::takeover`]. [`Prepared::risk`] says what force may cost.
+    pub async fn prepare_take_over(&self, basis: Basis) -> Result<Prepared, ProposeError> {
         let (reply, answer) = oneshot::channel();
         self.requests
-            .send(Request::PrepareTakeOver { is_forced, reply })
+            .send(Request::PrepareTakeOver { basis, reply })
             .await
             .map_err(|_| ProposeError::Stopped)?;
         answer.await.map_err(|_| ProposeError::Stopped)?
@@ -354,7 +355,9 @@ impl Handle {
     pub async fn wait_for_log(&self) {
         let _ = self.probation.clone().wait_for(|is_on_probation| !is_on_probation).await;
         let mut damage = self.damage.clone();
-        let _ = damage.wait_for(|damage| !matches!(damage, Some(Damage::Lost(_)))).await;
+        let _ = damage
+            .wait_for(|damage| !matches!(damage, Some(Damage::Lost(_) | Damage::GivenUp)))
+            .await;
     }
 
     /// Waits until the status satisfies `wanted`, or this member stops (`None`).

@@ -35,16 +35,17 @@ impl Driver {
             let next = match (&*damage, self.group.has_lost_log()) {
                 (Some(Damage::Lost(finding)), false) => {
                     tracing::info!("this member has got its log back from the leader");
-                    Damage::Repaired(finding.clone())
+                    Some(Damage::Repaired(finding.clone()))
                 }
+                (Some(Damage::GivenUp), false) => None,
                 (None | Some(Damage::Repaired(_)), true) => {
                     let lost = Damage::Lost("it lacks entries that it had acknowledged".into());
                     log_damage(&lost);
-                    lost
+                    Some(lost)
                 }
                 _ => return false,
             };
-            *damage = Some(next);
+            *damage = next;
             true
         });
     }

@@ -608,7 +608,7 @@ async fn one_of_two_takes_over_and_takes_the_other_back() {
     let handle = cluster.members[&alive].handle.clone();
     let missing = |status: &GroupStatus| status.missing.contains_key(&dead);
     cluster.members[&alive].wait("a missing peer", missing).await;
-    let prepared = soon("an answer", handle.prepare_take_over(false)).await;
+    let prepared = soon("an answer", handle.prepare_take_over(crate::types::Basis::Fencing)).await;
     let prepared = prepared.expect("it may");
     assert_eq!(prepared.absent, [dead].into());
     soon("the take-over", handle.take_over(prepared.attempt, prepared.absent))
@@ -621,6 +621,6 @@ async fn one_of_two_takes_over_and_takes_the_other_back() {
     let status = cluster.members[&dead].handle.status();
     assert_eq!(status.members.voters, [alive].into());
     assert_eq!(status.members.learners, [dead].into());
-    let refused = handle.prepare_take_over(false).await;
+    let refused = handle.prepare_take_over(crate::types::Basis::Fencing).await;
     assert_eq!(refused, Err(Rejection::TakeOver(NoTakeOver::NotNeeded).into()));
 }

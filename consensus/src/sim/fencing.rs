@@ -11,7 +11,7 @@ use crate::group::takeover::{NoTakeOver, Prepared};
 use crate::group::{Input, Position, Rejection};
 use crate::message::{Body, Message, Plain};
 use crate::random::Random;
-use crate::types::{EntryKind, MemberStep, MembersChange, NodeId, Role};
+use crate::types::{Basis, EntryKind, MemberStep, MembersChange, NodeId, Role};
 
 /// Between two looks at the group, in virtual microseconds.
 const LOOK_US: u64 = 50_000;
@@ -132,11 +132,12 @@ impl World {
             return Ok(());
         }
         let is_forced = application.is_not_in_step && fencing.plant == Some(Plant::NotInStep);
+        let basis = if is_forced { Basis::Force } else { Basis::Fencing };
         let request = self.request();
         if let Some(running) = self.running(id) {
             running.application.asks = Some((request, now));
         }
-        let prepare = Input::PrepareTakeOver { id: request, is_forced };
+        let prepare = Input::PrepareTakeOver { id: request, basis };
         self.step(id, vec![prepare])
     }
 

@@ -103,7 +103,7 @@ use quorum_lost::QuorumLost;
 pub use quorum_lost::{Changed, Patience, WithoutQuorum};
 pub use repeats::Repeated;
 pub use take_over::Outlook;
-pub use take_over::{ByHand, TakeOverAnswer};
+pub use take_over::{Basis, ByHand, TakeOverAnswer};
 pub use take_over::{CONFIRMATION_MS, NOT_SWITCHED_OFF};
 
 /// Pause before a digest or a version is reported again if it is not in the log yet, in
@@ -173,6 +173,9 @@ pub enum Input {
     /// The nodes whose controllers vote have changed. With this input, the shell undertakes to take the vote from
     /// [`Controller::voter_to_be_fenced`].
     VotingNodes { nodes: BTreeSet<String> },
+    /// The index at which the only voter has taken over without fencing, or that this is over. It follows each
+    /// [`Input::Members`].
+    Apart { since: Option<u64> },
     /// A snapshot that replaces the state.
     Restore {
         /// The encoded state.
@@ -252,10 +255,7 @@ pub enum Effect {
     /// This controller begins to apply `no-quorum-policy` to a worker or a remote node.
     StopsWorker { node: String },
     /// Ask the group whether this controller may continue without those that it cannot reach.
-    PrepareTakeOver {
-        /// Whether to continue even if that may lose something.
-        by_force: bool,
-    },
+    PrepareTakeOver { basis: Basis },
     /// These nodes are being switched off, to continue without them.
     FencesToTakeOver { nodes: Vec<String> },
     /// Confirm to the group that these controllers are off, so that it can continue without them.
@@ -558,6 +558,10 @@ impl Controller {
                 }
             }
             Input::VotingNodes { nodes } => self.voting_nodes = nodes,
+            Input::Apart { since } => {
+                self.set_apart(since, now);
+                return Ok(out);
+            }
             Input::Restore { data } => {
                 let name = &self.settings.cluster;
                 self.cluster = Cluster::restore(name, &data, Arc::clone(&self.policy))?;

@@ -15,6 +15,7 @@ mod members;
 mod plans;
 pub mod story;
 mod two_nodes;
+mod unfenced;
 mod workload;
 
 use std::path::Path;
@@ -138,6 +139,14 @@ pub fn all() -> Vec<Scenario> {
         play: Play::Canary(|story| Box::pin(levers::canary(story))),
         spare: 0,
         nodes: None,
+    });
+    all.push(Scenario {
+        name: "two-unfenced".to_owned(),
+        about: "two hosts without fencing: one dies; then both go on alone, and meet again"
+            .to_owned(),
+        play: Play::Canary(|story| Box::pin(unfenced::dies_and_splits(story))),
+        spare: 0,
+        nodes: Some(2),
     });
     all.extend(Which::ALL.iter().map(|&which| Scenario {
         name: format!("load-{}", which.name()),

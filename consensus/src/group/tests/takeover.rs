@@ -2,6 +2,7 @@
 
 use super::super::takeover::{NoTakeOver, Risk};
 use super::*;
+use crate::types::Basis;
 
 /// Longer than it takes to miss a member.
 const LONG: u32 = 450;
@@ -20,9 +21,9 @@ impl Net {
     }
 
     /// Has a take-over prepared: who must not run any more, or why there is none.
-    fn prepare(&mut self, id: NodeId, is_forced: bool) -> Result<Prepared, NoTakeOver> {
+    fn prepare(&mut self, id: NodeId, basis: Basis) -> Result<Prepared, NoTakeOver> {
         let request = 7_000;
-        self.input(id, Input::PrepareTakeOver { id: request, is_forced });
+        self.input(id, Input::PrepareTakeOver { id: request, basis });
         self.settle();
         if let Some(prepared) = self.seen.get_mut(&id).and_then(|seen| seen.prepared.pop()) {
             return Ok(prepared);
@@ -98,7 +99,7 @@ fn either_of_two_goes_on_when_the_other_is_off_and_takes_it_back() {
         net.cut_off.clear();
         net.ticks(LONG);
         assert_eq!(net.leader(), None);
-        let prepared = net.prepare(alive, false).expect("it may");
+        let prepared = net.prepare(alive, Basis::Fencing).expect("it may");
         assert_eq!(prepared.absent, [dead].into());
         assert_eq!(prepared.voters, [alive].into());
         assert_eq!(prepared.risk, None);
@@ -113,13 +114,13 @@ fn either_of_two_goes_on_when_the_other_is_off_and_takes_it_back() {
         assert_eq!(net.leader(), Some(alive));
         assert_eq!(net.commands(dead), ["before", "alone"]);
         assert_eq!(net.voters(dead), [alive]);
-        assert_eq!(net.prepare(dead, false), Err(NoTakeOver::NoVoter));
+        assert_eq!(net.prepare(dead, Basis::Fencing), Err(NoTakeOver::NoVoter));
         net.promote();
         assert_eq!(net.voters(dead), [1, 2]);
         // And the other way round.
         net.switch_off(alive);
         net.ticks(LONG);
-        let prepared = net.prepare(dead, false).expect("it is in step again");
+        let prepared = net.prepare(dead, Basis::Fencing).expect("it is in step again");
         net.take_over(dead, &prepared).expect("it does");
         net.propose(dead, 4, "the other one");
         assert_eq!(net.commands(dead), ["before", "alone", "the other one"]);
@@ -131,7 +132,7 @@ fn who_took_over_goes_on_by_itself_after_a_restart() {
     let (mut net, leader) = working(2);
     net.switch_off(3 - leader);
     net.ticks(LONG);
-    let prepared = net.prepare(leader, false).expect("it may");
+    let prepared = net.prepare(leader, Basis::Fencing).expect("it may");
     // One write, and nothing is said before it is durable.
     net.stuck.insert(leader, Vec::new());
     let request = Input::TakeOver { id: 9, attempt: prepared.attempt, ended: prepared.absent };
@@ -157,7 +158,7 @@ fn a_process_that_has_just_started_waits_for_the_others() {
     net.switch_on(leader);
     net.ticks(LONG);
     assert!(!net.group(leader).position().in_step);
-    assert_eq!(net.prepare(leader, false), Err(NoTakeOver::NotInStep));
+    assert_eq!(net.prepare(leader, Basis::Fencing), Err(NoTakeOver::NotInStep));
     // They see each other.
     net.switch_on(3 - leader);
     net.elect(400);
@@ -168,8 +169,8 @@ fn a_process_that_has_just_started_waits_for_the_others() {
 #[test]
 fn each_condition_that_is_not_met_is_named() {
     let (mut net, leader) = working(2);
-    assert_eq!(net.prepare(leader, false), Err(NoTakeOver::NotNeeded));
-    assert_eq!(net.prepare(3 - leader, false), Err(NoTakeOver::NotNeeded));
+    assert_eq!(net.prepare(leader, Basis::Fencing), Err(NoTakeOver::NotNeeded));
+    assert_eq!(net.prepare(3 - leader, Basis::Fencing), Err(NoTakeOver::NotNeeded));
     assert_eq!(net.confirm(leader, 1, BTreeSet::new()), Err(NoTakeOver::NotPrepared));
 
     let (mut net, leader) = working(3);
@@ -177,7 +178,7 @@ fn each_condition_that_is_not_met_is_named() {
         net.switch_off(other);
     }
     net.ticks(LONG);
-    assert_eq!(net.prepare(leader, false), Err(NoTakeOver::Odd { voters: 3 }));
+    assert_eq!(net.prepare(leader, Basis::Fencing), Err(NoTakeOver::Odd { voters: 3 }));
 
     let (mut net, leader) = working(4);
     for other in (1..=4).filter(|id| *id != leader) {
@@ -185,7 +186,7 @@ fn each_condition_that_is_not_met_is_named() {
     }
     net.ticks(LONG);
     let too_few = NoTakeOver::LessThanHalf { reached: 1, voters: 4 };
-    assert_eq!(net.prepare(leader, false), Err(too_few));
+    assert_eq!(net.prepare(leader, Basis::Fencing), Err(too_few));
 }
 
 #[test]
@@ -194,7 +195,7 @@ fn a_voter_that_is_heard_meanwhile_ends_the_attempt() {
     let other = 3 - leader;
     net.cut_off.push(other);
     net.ticks(LONG);
-    let prepared = net.prepare(leader, false).expect("it may");
+    let prepared = net.prepare(leader, Basis::Fencing).expect("it may");
     let unconfirmed = NoTakeOver::Unconfirmed { voters: [other].into() };
     assert_eq!(net.confirm(leader, prepared.attempt, BTreeSet::new()), Err(unconfirmed));
     net.cut_off.clear();
@@ -227,17 +228,17 @@ fn a_change_of_the_voters_that_may_be_committed_is_in_the_way() {
     };
     propose(&mut net, add(3, false));
     net.ticks(LONG);
-    net.prepare(other, false).expect("a learner decides nothing");
+    net.prepare(other, Basis::Fencing).expect("a learner decides nothing");
 
     let (mut net, leader_again) = working(2);
     assert_eq!(leader_again, leader);
     propose(&mut net, add(3, true));
     net.ticks(LONG);
-    assert_eq!(net.prepare(other, false), Err(NoTakeOver::MembersUnsettled));
+    assert_eq!(net.prepare(other, Basis::Fencing), Err(NoTakeOver::MembersUnsettled));
     // The member that proposed the change knows that nothing came of it.
     net.cut_off = vec![other];
     net.ticks(LONG);
-    let prepared = net.prepare(leader, false).expect("it may");
+    let prepared = net.prepare(leader, Basis::Fencing).expect("it may");
     net.take_over(leader, &prepared).expect("it does");
     assert_eq!(net.voters(leader), [leader]);
     assert_eq!(net.group(leader).members().learners, [other, 3].into());
@@ -258,8 +259,8 @@ fn of_two_that_are_left_the_one_with_the_most_complete_log_leads() {
     net.cut_off.clear();
     net.ticks(2 * LONG);
     assert_eq!(net.leader(), None);
-    assert_eq!(net.prepare(behind, false), Err(NoTakeOver::LeftTo { member: ahead }));
-    let prepared = net.prepare(ahead, false).expect("it may");
+    assert_eq!(net.prepare(behind, Basis::Fencing), Err(NoTakeOver::LeftTo { member: ahead }));
+    let prepared = net.prepare(ahead, Basis::Fencing).expect("it may");
     assert_eq!(prepared.voters, [ahead, behind].into());
     assert_eq!(prepared.absent, [leader, dead].into());
     net.take_over(ahead, &prepared).expect("both take part");
@@ -295,7 +296,7 @@ fn who_heard_an_absent_one_does_not_vote_for_a_take_over() {
     net.ticks(2 * LONG);
     let first = one.min(two);
     let second = one.max(two);
-    let prepared = net.prepare(first, false).expect("it may");
+    let prepared = net.prepare(first, Basis::Fencing).expect("it may");
     // One of the absent ones is back, and only the other member of this half knows.
     net.input(second, Input::PeerOpened(dead));
     let request =
@@ -305,7 +306,7 @@ fn who_heard_an_absent_one_does_not_vote_for_a_take_over() {
     assert_eq!(net.leader(), None);
     assert_eq!(net.seen[&first].rejected, [(1, Rejection::TakeOver(NoTakeOver::NoAnswer))]);
     // Asked again, both have heard nothing since.
-    let prepared = net.prepare(first, false).expect("it may");
+    let prepared = net.prepare(first, Basis::Fencing).expect("it may");
     net.take_over(first, &prepared).expect("both take part");
 }
 
@@ -317,7 +318,7 @@ fn an_operator_gives_up_the_majority_and_is_told_what_it_may_cost() {
         net.switch_off(id);
     }
     net.ticks(LONG);
-    let prepared = net.prepare(last, true).expect("by force");
+    let prepared = net.prepare(last, Basis::Force).expect("by force");
     let risk = Risk { acknowledged: true, others_went_on: true };
     assert_eq!(prepared.risk, Some(risk));
     net.take_over(last, &prepared).expect("it continues");
@@ -350,7 +351,7 @@ fn who_is_removed_takes_part_in_a_take_over_and_is_no_member_after_it() {
     net.cut_off.clear();
     net.ticks(LONG);
     assert_eq!(net.leader(), None);
-    let prepared = net.prepare(leader, false).expect("it may");
+    let prepared = net.prepare(leader, Basis::Fencing).expect("it may");
     assert_eq!(prepared.voters, [leader, removed].into());
     net.take_over(leader, &prepared).expect("both take part");
     net.ticks(20);
@@ -368,7 +369,7 @@ fn a_leader_that_has_proposed_its_own_removal_does_not_take_over() {
     let change = MembersChange { steps: vec![MemberStep::Remove { id: leader }] };
     net.input(leader, Input::ChangeMembers { id: 1, change });
     net.ticks(LONG);
-    assert_eq!(net.prepare(leader, false), Err(NoTakeOver::MembersUnsettled));
+    assert_eq!(net.prepare(leader, Basis::Fencing), Err(NoTakeOver::MembersUnsettled));
     dead.into_iter().for_each(|id| net.switch_on(id));
     net.ticks(2 * LONG);
     assert!(net.leader().is_some());
@@ -391,9 +392,9 @@ fn by_force_also_one_without_a_vote_goes_on() {
     net.disks.get_mut(&last).expect("its disk").hard_state.commit -= 1;
     net.switch_on(last);
     net.ticks(LONG);
-    let refusal = net.prepare(last, false);
+    let refusal = net.prepare(last, Basis::Fencing);
     assert_eq!(refusal, Err(NoTakeOver::MembersUnsettled));
-    let prepared = net.prepare(last, true).expect("by force");
+    let prepared = net.prepare(last, Basis::Force).expect("by force");
     assert_eq!(prepared.absent, [leader].into());
     net.take_over(last, &prepared).expect("it continues");
     assert_eq!(net.voters(last), [last]);
@@ -453,5 +454,49 @@ fn a_witness_leads_only_to_hand_over() {
     assert_eq!(net.commands(other), ["kept by the witness"]);
     net.switch_off(3);
     net.ticks(LONG);
-    assert!(matches!(net.prepare(other, false), Err(NoTakeOver::Odd { voters: 3 })));
+    assert!(matches!(net.prepare(other, Basis::Fencing), Err(NoTakeOver::Odd { voters: 3 })));
+}
+
+/// Both of a pair go on alone, and each commits its own name.
+fn both_apart() -> Net {
+    let (mut net, _) = working(2);
+    net.cut_off.push(1);
+    net.ticks(LONG);
+    for (id, name) in [(1, "one"), (2, "two")] {
+        let prepared = net.prepare(id, Basis::Trust).expect("it may");
+        net.take_over(id, &prepared).expect("it does");
+        net.propose(id, 2, name);
+    }
+    net.cut_off.clear();
+    net
+}
+
+#[test]
+fn two_that_are_apart_leave_each_other_alone_until_one_gives_up_its_log() {
+    for (winner, name) in [(1, "one"), (2, "two")] {
+        let (mut net, loser) = (both_apart(), 3 - winner);
+        for restarted in [None, Some(winner), Some(loser)] {
+            restarted.into_iter().for_each(|id| net.switch_on(id));
+            net.ticks(LONG);
+            assert_eq!([net.commands(1), net.commands(2)], [["before", "one"], ["before", "two"]]);
+            assert!(net.seen.values().all(|seen| seen.leads && seen.malformed.is_empty()));
+        }
+        net.add(loser, Recovered { hard_state: HardState::LOST, ..Recovered::default() });
+        net.ticks(LONG);
+        assert_eq!(net.commands(loser), ["before", name]);
+        net.promote();
+        assert_eq!(
+            (net.voters(loser), net.group(winner).members().apart_since),
+            (vec![1, 2], None)
+        );
+    }
+}
+
+#[test]
+fn only_one_of_a_pair_goes_on_on_trust() {
+    let (mut net, _) = working(4);
+    net.switch_off(3);
+    net.switch_off(4);
+    net.ticks(LONG);
+    assert_eq!(net.prepare(1, Basis::Trust), Err(NoTakeOver::NoPair));
 }

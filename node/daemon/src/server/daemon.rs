@@ -77,6 +77,14 @@ pub use upgrade::UPGRADE_STEPS;
 /// Time between two ticks of the core.
 const TICK: Duration = Duration::from_millis(50);
 
+/// The log with which a controller starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Log {
+    Own,
+    /// That of the leader, although it has its own.
+    OfLeader,
+}
+
 /// Why a controller did not start, or stopped by itself.
 #[derive(Debug, thiserror::Error)]
 pub enum DaemonError {
@@ -154,6 +162,9 @@ pub enum DaemonError {
         /// Whether it was a member until then. Otherwise it was removed while it was stopped.
         while_running: bool,
     },
+    /// The controller has to start again with this log.
+    #[error("this controller has to start again with another log")]
+    ChangesLog(Log),
     /// The controller was told to stop, and did not leave its machine in a safe state.
     #[error("{0}")]
     NotStopped(String),
@@ -184,7 +195,7 @@ impl DaemonError {
             Self::NotStopped(_) => Exit::Error,
             // The unit does not start it again.
             Self::Removed { .. } => Exit::NoInput,
-            Self::Fatal(_) | Self::Elsewhere(_) => Exit::Software,
+            Self::Fatal(_) | Self::Elsewhere(_) | Self::ChangesLog(_) => Exit::Software,
         }
     }
 }
@@ -197,6 +208,7 @@ pub async fn run(
     executor: ExecutorProgram,
     policy: Arc<dyn Policy>,
     version: &str,
+    log: Log,
     mut stop: watch::Receiver<u32>,
 ) -> Result<(), DaemonError> {
     let Some(me) = config.controller().cloned() else {
@@ -224,7 +236,9 @@ pub async fn run(
     let announced = peering.announced();
     let group_config = group_config(&config, &me, joined, credentials.clone());
     let machine = LastMachine::read(&config.data_dir);
-    let (group, group_events) = if machine.is_another() {
+    let (group, group_events) = if log == Log::OfLeader {
+        runtime::start_without_log(group_config, peering).await?
+    } else if machine.is_another() {
         runtime::start_on_probation(group_config, peering).await?
     } else {
         runtime::start_through(group_config, peering).await?
@@ -537,6 +551,7 @@ impl Running {
             Some(core::Ended::Halted(Halt::Stuck)) => DaemonError::Stuck,
             Some(core::Ended::Halted(Halt::Namesake)) => DaemonError::Namesake,
             Some(core::Ended::Unfit(why)) => DaemonError::Fatal(why),
+            Some(core::Ended::Defeated) => DaemonError::ChangesLog(Log::OfLeader),
             Some(core::Ended::Removed) => {
                 DaemonError::Removed { while_running: self.group.status().in_step }
             }

@@ -14,6 +14,7 @@ mod board;
 pub(crate) mod certificates;
 pub(crate) mod core;
 mod delays;
+mod discarded;
 mod drills;
 mod event_log;
 mod first_cib;

@@ -112,6 +112,10 @@ impl Versions {
     }
 
     /// Changes the voters. The leader then has the level [rise](Self::rise).
+    pub(crate) fn is_voter(&self, id: ControllerId) -> bool {
+        self.voters.contains(&id)
+    }
+
     pub(in crate::cluster) fn set_voters(&mut self, voters: BTreeSet<ControllerId>) {
         self.voters = voters;
     }

@@ -8,6 +8,7 @@ mod clocks;
 mod cures;
 pub mod gateways;
 mod losses;
+pub mod rivals;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use self::clocks::Reading;
 pub(super) use self::cures::Cures;
 use self::losses::Losses;
+use self::rivals::{Apart, Reign};
 pub use self::survey::{Path, Survey, path};
 use super::{Controller, Effect};
 use crate::cluster::nodes::unsteady::UNSTEADY;
@@ -140,6 +142,8 @@ pub struct Health {
     clock: Option<Reading>,
     /// The highest version of commands that it understands. It announces less while the level is held.
     version: u16,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reign: Option<Reign>,
 }
 
 /// The measurements of this controller, and the latest report of each other one.
@@ -160,6 +164,7 @@ pub(super) struct Observations {
     troubled_ms: u64,
     told_ms: Option<u64>,
     alert_until_ms: u64,
+    apart: Option<Apart>,
 }
 
 /// The periods in which a node's controller or executor was not heard. A restart of either erases them.
@@ -374,6 +379,7 @@ impl Controller {
 
     /// Brings this controller's report up to date, and sends it if that is due.
     pub(super) fn tell_health(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let reign = self.reign();
         let Some(node) = &self.own.node else { return };
         let is_silent = |voter: &&String| *voter != node && !self.answering.contains(*voter);
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
@@ -406,9 +412,11 @@ impl Controller {
             has_stopped: seen.stopped_ms.is_some_and(|at_ms| is_within(MEMORY_MS, at_ms, now)),
             version: self.version,
             clock: Some(self.clock.into()),
+            reign,
             ..seen.own.clone()
         };
-        if own.misses_more_than(&seen.own) {
+        let may_have_rival = seen.apart.is_some() && self.answering.iter().any(|it| it != node);
+        if own.misses_more_than(&seen.own) || may_have_rival {
             seen.alert_until_ms = now.monotonic_ms.saturating_add(ALERT_FOR_MS);
         }
         seen.count_breaks(&own, self.settings.node_lost_ms, now);

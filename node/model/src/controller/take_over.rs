@@ -10,6 +10,8 @@
 //!
 //! Nothing is stopped on this node meanwhile. If fencing fails, `no-quorum-policy` is applied,
 //! while fencing is tried again.
+//!
+//! If fencing is disabled, one of a pair takes over without it. Then [both may do so](super::health::rivals).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +52,17 @@ const LEFT_TO_ANOTHER: &str =
     "another remaining node has to take over, and `lockstep status` there shows its progress";
 
 const NO_EXECUTOR: &str = "this node's executor does not answer, so it cannot fence the others";
+
+/// What a take-over rests on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Basis {
+    /// The others are switched off first.
+    Fencing,
+    /// An operator has given the others up, whatever that loses.
+    Force,
+    /// The operator of a pair has disabled fencing.
+    Trust,
+}
 
 /// The group's answers to [`Effect::PrepareTakeOver`] and [`Effect::TakeOver`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,7 +144,7 @@ struct Target {
     incarnation: Option<u64>,
     /// `reboot` or `off`.
     action: String,
-    /// The order that switches it off; none if an operator confirmed that it is off.
+    /// The order that switches it off; none if an operator confirmed that it is off, or has disabled fencing.
     order: Option<Order>,
     is_off: bool,
 }
@@ -182,7 +195,7 @@ impl TakeOver {
                 Some(open.collect::<Vec<_>>().join(", "))
             }
             Stage::Confirmed => {
-                Some("the missing nodes are off, and this node is about to continue".to_owned())
+                Some("this node is about to continue without the missing ones".to_owned())
             }
             Stage::LeftToAnother => Some(LEFT_TO_ANOTHER.to_owned()),
             Stage::Waits | Stage::Asks => self.problem.clone(),
@@ -250,6 +263,7 @@ impl Controller {
     /// Continues the take-over. Returns whether `no-quorum-policy` has to wait for it.
     pub(super) fn act_for_all(&mut self, now: Moment, out: &mut Vec<Effect>) -> bool {
         let is_time = self.is_time_to_take_over(now);
+        let usual = if self.needs_no_fencing() { Basis::Trust } else { Basis::Fencing };
         let (Some(own), Some(lost)) = (&self.own_node, &mut self.quorum_lost) else {
             return false;
         };
@@ -263,7 +277,8 @@ impl Controller {
                 let by_force = take_over.said.is_forced(now);
                 if (is_time || by_force) && now.monotonic_ms >= take_over.again_at_ms {
                     take_over.stage = Stage::Asks;
-                    out.push(Effect::PrepareTakeOver { by_force });
+                    let basis = if by_force { Basis::Force } else { usual };
+                    out.push(Effect::PrepareTakeOver { basis });
                 }
             }
             Stage::Fences(fences) if now.monotonic_ms >= fences.until_ms => {
@@ -313,6 +328,10 @@ impl Controller {
             || nodes.any(|(node, record)| {
                 record.online && !self.cluster.is_remote(node) && is_lost(node)
             })
+    }
+
+    fn needs_no_fencing(&self) -> bool {
+        fencing::halves::needs_no_fencing(self.cluster.cib(), self.cluster.voter_count())
     }
 
     fn may_take_over_by_itself(&self) -> bool {
@@ -438,7 +457,7 @@ impl Controller {
             let is_said = said.is_some_and(|said| said.is_down(node));
             is_forced || (is_said && !is_running(node))
         };
-        let to_fence = absent.values().map(String::as_str);
+        let to_fence = absent.values().map(String::as_str).filter(|_| !self.needs_no_fencing());
         let to_fence: BTreeSet<&str> = to_fence.filter(|node| !is_down(node)).collect();
         let planned =
             if to_fence.is_empty() { Vec::new() } else { self.fencing_actions(now, &to_fence)? };
@@ -456,10 +475,9 @@ impl Controller {
             } else {
                 ("off".to_owned(), None)
             };
-            // With force, also without a controller whose machine is running: that one is not
-            // fenced.
+            // A machine that runs, or is only silent, must not pass for fenced.
             let record = self.cluster.nodes().get(node);
-            let record = record.filter(|_| order.is_some() || !is_running(node));
+            let record = record.filter(|_| order.is_some() || is_down(node) && !is_running(node));
             Ok(Target {
                 controller: *controller,
                 node: node.clone(),

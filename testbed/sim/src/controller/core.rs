@@ -1,9 +1,10 @@
 //! Wires the controller's core: what it hears, when it has time for that, and its effects.
 
 use lockstep_consensus::group::Input as GroupInput;
+use lockstep_consensus::types;
 use lockstep_daemon::host::fabric::FromController;
 use lockstep_model::cluster::event::What;
-use lockstep_model::controller::{Effect, Input, Joined};
+use lockstep_model::controller::{Basis, Effect, Input, Joined};
 use lockstep_model::orders::{ConnectionId, FENCE, FromExecutor, ToExecutor, Work};
 
 use super::super::bugs::Bug;
@@ -181,8 +182,13 @@ impl World {
                 }
             }
             Effect::WithoutQuorum(fate) => self.without_quorum(machine, &fate),
-            Effect::PrepareTakeOver { by_force } => {
-                let ask = move |id| GroupInput::PrepareTakeOver { id, is_forced: by_force };
+            Effect::PrepareTakeOver { basis } => {
+                let basis = match basis {
+                    Basis::Fencing => types::Basis::Fencing,
+                    Basis::Force => types::Basis::Force,
+                    Basis::Trust => types::Basis::Trust,
+                };
+                let ask = move |id| GroupInput::PrepareTakeOver { id, basis };
                 self.ask_to_take_over(machine, ask);
             }
             Effect::TakeOver { attempt, ended } => {

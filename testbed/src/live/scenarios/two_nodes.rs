@@ -144,11 +144,11 @@ pub(super) async fn witness_lost(story: &mut Story) -> Told {
     one_dies(story).await
 }
 
-fn other(number: usize) -> usize {
+pub(super) fn other(number: usize) -> usize {
     3 - number
 }
 
-fn cut(story: &Story) {
+pub(super) fn cut(story: &Story) {
     let cut = Link { cut: true, ..Link::default() };
     Shape::Pair(1).apply(&story.machines.wire, story.count(), &cut);
     let text = "the machines do not hear each other";
@@ -181,7 +181,7 @@ async fn goes_on(story: &Story, survivor: usize, before: usize, was_busy: bool) 
 
 /// Waits until both controllers are back and vote. A host is switched on by hand here if the one
 /// that fenced it died before it could do so.
-async fn both_vote(story: &Story) -> Told {
+pub(super) async fn both_vote(story: &Story) -> Told {
     for number in story.numbers() {
         story.boot(number)?;
     }

@@ -30,7 +30,7 @@ use super::snapshots::{self, Schedule};
 use super::submissions::Submissions;
 use super::teller::Alerts;
 use super::watchdog::{self, SelfFencing, Touch};
-use super::{Silence, first_cib};
+use super::{Silence, discarded, first_cib};
 use crate::host::config::{Config, ControllerAddress, Timers};
 use crate::host::fabric::FromController;
 use crate::host::fabric::peer_request::PeerRequest;
@@ -69,6 +69,8 @@ pub(crate) enum Ended {
     Halted(Halt),
     /// The cluster removed this controller.
     Removed,
+    /// Both controllers of a pair have gone on alone, and the log of the other one wins.
+    Defeated,
 }
 
 impl From<String> for Ended {
@@ -276,6 +278,11 @@ impl Core {
         if let Some(halt) = self.controller.halt() {
             return Err(Ended::Halted(halt));
         }
+        if let Some(defeat) = self.controller.defeat() {
+            let (config, cib) = (&self.about.config, self.controller.cluster().cib());
+            discarded::keep(&defeat, cib, &config.data_dir, self.now().at)?;
+            return Err(Ended::Defeated);
+        }
         if self.controller.departure().is_some() {
             self.is_leaving.send_if_modified(|was| !std::mem::replace(was, true));
         }
@@ -343,7 +350,8 @@ impl Core {
             }
             GroupEvent::Members { index, members } => {
                 tracing::info!(voters = ?members.voters, learners = ?members.learners, "members");
-                self.step(Input::Members { index, voters: members.voters })
+                self.step(Input::Members { index, voters: members.voters })?;
+                self.step(Input::Apart { since: members.apart_since })
             }
             GroupEvent::Removed => Err(Ended::Removed),
             GroupEvent::DiskFull => {
@@ -436,7 +444,7 @@ impl Core {
             Effect::SkipTerm { term, node } => {
                 hand_over::beyond_term(term, &node, &self.group, &self.runtime)
             }
-            Effect::PrepareTakeOver { by_force } => self.prepare_take_over(by_force),
+            Effect::PrepareTakeOver { basis } => self.prepare_take_over(basis),
             Effect::TakeOver { attempt, ended } => self.take_over(attempt, ended),
             Effect::FencesToTakeOver { nodes } => tracing::error!(
                 nodes = nodes.join(" "),

@@ -9,6 +9,7 @@ use lockstep_base::clock::{Clock, date_and_time};
 use lockstep_base::machine::free_space;
 
 use super::board::Findings;
+use super::discarded;
 use super::handle::CoreHandle;
 use super::proposer::Forwarder;
 use crate::analysis::assessment::{OwnFacts, Remark, Weight};
@@ -59,10 +60,11 @@ impl CoreHandle {
         let read = move || {
             let space = free_space(&config.data_dir);
             let space = space.map(|bytes| (config.data_dir.display().to_string(), bytes));
-            (Some(Files::of_config(&config).good_until()), space)
+            let discarded = discarded::remarks(&config.data_dir);
+            (Some(Files::of_config(&config).good_until()), space, discarded)
         };
         let read = tokio::time::timeout(DISK_TIME, tokio::task::spawn_blocking(read)).await;
-        let (keys, free_space) = read.ok().and_then(Result::ok).unwrap_or_default();
+        let (keys, free_space, discarded) = read.ok().and_then(Result::ok).unwrap_or_default();
         let (until, lost_keys) = match keys {
             Some(Err(SecurityError::NoNode { path })) => (None, Some(path)),
             keys => (keys.and_then(Result::ok), None),
@@ -83,6 +85,7 @@ impl CoreHandle {
                 .into_iter()
                 .chain(clock)
                 .chain(late)
+                .chain(discarded)
                 .chain(self.freshness.group.damage().and_then(Remark::of_damage))
                 .chain(turned_away.remarks())
                 .chain(remarks)

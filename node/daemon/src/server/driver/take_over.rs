@@ -7,11 +7,11 @@ use lockstep_base::text::{listed, some_of};
 use lockstep_consensus::group::Rejection;
 use lockstep_consensus::group::takeover::{NoTakeOver, Prepared};
 use lockstep_consensus::runtime::{Handle, ProposeError};
-use lockstep_consensus::types::NodeId;
+use lockstep_consensus::types::{self, NodeId};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::view::left_behind;
-use lockstep_model::controller::{ByHand, Input, Outlook, TakeOverAnswer};
+use lockstep_model::controller::{Basis, ByHand, Input, Outlook, TakeOverAnswer};
 use tokio::task::spawn_blocking;
 
 use super::core::Core;
@@ -28,10 +28,15 @@ const NEWS: Duration = Duration::from_secs(1);
 impl Core {
     /// Asks the group whether this controller may take over, and which controllers must be off for
     /// that.
-    pub(super) fn prepare_take_over(&self, by_force: bool) {
+    pub(super) fn prepare_take_over(&self, basis: Basis) {
         let group = self.group.clone();
+        let basis = match basis {
+            Basis::Fencing => types::Basis::Fencing,
+            Basis::Force => types::Basis::Force,
+            Basis::Trust => types::Basis::Trust,
+        };
         self.answer_later(async move {
-            let prepared = group.prepare_take_over(by_force).await;
+            let prepared = group.prepare_take_over(basis).await;
             Some(prepared.map_or_else(refused, |prepared| names(&group, prepared)))
         });
     }

@@ -12,10 +12,18 @@ use super::{is_disabled, levels};
 use crate::cluster::fencing::devices::{Configured, devices};
 use crate::orders::CUTS_POWER;
 
+/// Whether one of these voters goes on alone without fencing, as with Corosync's `two_node`.
+pub fn needs_no_fencing(cib: &Document, voters: usize) -> bool {
+    voters == 2 && is_disabled(cib)
+}
+
 /// A warning for an operator whose controllers are on these nodes; `None` if each of them can be
 /// switched off by another one, or need not be.
 pub fn warning(cib: &Document, now: Timestamp, controllers: &[&str]) -> Option<String> {
-    if controllers.is_empty() || controllers.len() % 2 == 1 {
+    if controllers.is_empty()
+        || controllers.len() % 2 == 1
+        || needs_no_fencing(cib, controllers.len())
+    {
         return None;
     }
     let devices = if is_disabled(cib) { Vec::new() } else { devices(cib, now) };
@@ -96,13 +104,14 @@ mod tests {
         assert_eq!(said("", &BOTH, "", &TWO), None);
         assert_eq!(said("", &[], "", &["n1", "n2", "n3"]), None, "two are a majority");
         let off = r#"<nvpair id="f" name="stonith-enabled" value="false"/>"#;
+        assert_eq!(said(off, &[], "", &TWO), None, "either goes on without fencing");
         let banned = r#"<rsc_location id="b" rsc="power-n2" node="n1" score="-INFINITY"/>"#;
         let cuts_disks = [BOTH[0], ("fence_scsi", "n2")];
         for (said, node) in [
             (said("", &BOTH[..1], "", &TWO), "if n2 fails"),
             (said("", &cuts_disks, "", &TWO), "if n2 fails"),
             (said("", &BOTH, banned, &TWO), "if n2 fails"),
-            (said(off, &BOTH, "", &TWO), "if n1 or n2 fails"),
+            (said(off, &BOTH, "", &["n1", "n2", "n3", "n4"]), "if 2 controllers fail"),
         ] {
             let said = said.expect("there is something to say");
             assert!(said.starts_with(node), "{said}");

@@ -43,5 +43,8 @@ fn a_founder_can_go_on_by_force_before_its_group_has_a_level() {
     step(Input::Members { index: 1, voters: [1, 2, 3].into() });
     step(Input::Quorum { has: false });
     let effects = step(Input::ByHand(ByHand::GoOn));
-    assert!(effects.contains(&Effect::PrepareTakeOver { by_force: true }), "{effects:?}");
+    assert!(
+        effects.contains(&Effect::PrepareTakeOver { basis: crate::controller::Basis::Force }),
+        "{effects:?}"
+    );
 }

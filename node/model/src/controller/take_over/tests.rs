@@ -12,7 +12,7 @@ use crate::controller::{Input, Settings, WithoutQuorum};
 use crate::orders::{Outcome, ResultCode, Status};
 use crate::policy::Engine;
 
-const PREPARE: Effect = Effect::PrepareTakeOver { by_force: false };
+const PREPARE: Effect = Effect::PrepareTakeOver { basis: Basis::Fencing };
 
 fn cib(options: &str, agent: &str) -> String {
     let device = |on: &str| {
@@ -203,23 +203,30 @@ fn where_only_the_controller_ended_it_has_time_to_come_back() {
 
 #[test]
 fn only_what_ends_the_others_processes_counts() {
+    let mut sim = follower(&cib("", "fence_scsi"));
+    lose_other(&mut sim);
+    sim.pass_time(1_000);
+    let effects = prepared(&mut sim, 1);
+    let said = effects.iter().find_map(|effect| match effect {
+        Effect::NotTakenOver { reason } => Some(reason),
+        _ => None,
+    });
+    let said = said.expect("it stays alone");
+    assert!(said.contains("no fence device"), "{said}");
+    assert!(acts(&sim.pass_time(5_000)));
+}
+
+#[test]
+fn without_fencing_one_of_two_goes_on_and_takes_the_other_for_lost_but_not_for_off() {
     let disabled = r#"<nvpair id="f" name="fencing-enabled" value="false"/>"#;
-    for (cib, why) in [
-        (cib("", "fence_scsi"), "no fence device"),
-        (cib(disabled, "fence_ipmilan"), "fencing is disabled"),
-    ] {
-        let mut sim = follower(&cib);
-        lose_other(&mut sim);
-        sim.pass_time(1_000);
-        let effects = prepared(&mut sim, 1);
-        let said = effects.iter().find_map(|effect| match effect {
-            Effect::NotTakenOver { reason } => Some(reason),
-            _ => None,
-        });
-        let said = said.expect("it stays alone");
-        assert!(said.contains(why), "{said}");
-        assert!(acts(&sim.pass_time(5_000)));
-    }
+    let mut sim = follower(&cib(disabled, "fence_ipmilan"));
+    lose_other(&mut sim);
+    assert_eq!(sim.pass_time(1_000), [Effect::PrepareTakeOver { basis: Basis::Trust }]);
+    assert_eq!(prepared(&mut sim, 1), [Effect::TakeOver { attempt: 1, ended: [2].into() }]);
+    lead(&mut sim);
+    sim.pass_time(2_000);
+    let life = sim.controller(0).cluster().life("n2").expect("it has joined");
+    assert_eq!(life.phase, crate::cluster::life::Phase::Lost);
 }
 
 /// The machine was fenced, and started again before a leader could record that.
@@ -312,7 +319,7 @@ fn by_force_nobody_is_asked_and_a_machine_that_runs_is_not_taken_for_fenced() {
             sim.disconnect(|_, node| node == "n2");
         }
         let effects = sim.deliver(0, Input::ByHand(ByHand::GoOn));
-        assert!(effects.contains(&Effect::PrepareTakeOver { by_force: true }));
+        assert!(effects.contains(&Effect::PrepareTakeOver { basis: Basis::Force }));
         let effects = prepared(&mut sim, 1);
         assert!(matches!(effects[..], [Effect::TakeOver { attempt: 1, .. }]));
         let is_off = |event: &What| matches!(event, What::SwitchedOff { .. });

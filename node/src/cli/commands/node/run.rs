@@ -7,7 +7,7 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::host::agent::BootHold;
 use lockstep_daemon::host::founding::COROSYNC_CONF;
 use lockstep_daemon::host::founding::admission::Elsewhere;
-use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram};
+use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram, Log};
 use lockstep_daemon::server::enrolment::corosync;
 use lockstep_model::cluster::plans::policy::Policy;
 
@@ -54,19 +54,25 @@ fn run_controller(arguments: &Args, policy: &Arc<dyn Policy>) -> Outcome {
     }
     corosync::ensure_member(&arguments.file.config, &arguments.corosync_conf)?;
     let executor = executor_program(arguments)?;
+    let mut log = Log::Own;
     loop {
         let config = arguments.file.read()?;
         let ended = run_to_end(daemon_runtime(&config, arguments.exit_with_stdin)?, async {
             let stop = signals()?;
             let path = arguments.file.config.clone();
             let ended =
-                daemon::run(config, path, executor.clone(), policy.clone(), BUILD, stop).await;
+                daemon::run(config, path, executor.clone(), policy.clone(), BUILD, log, stop).await;
             Ok::<_, Failure>(ended)
         })?;
         let error = match ended {
             Ok(()) => return Ok(()),
+            Err(DaemonError::ChangesLog(next)) => {
+                log = next;
+                continue;
+            }
             Err(error) => error,
         };
+        log = Log::Own;
         let (file, conf) = (&arguments.file.config, &arguments.corosync_conf);
         let is_member = match error {
             DaemonError::Elsewhere(Elsewhere::OtherGroup) => corosync::start_over(file, conf)?,
