@@ -496,25 +496,12 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
         }),
         3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
         4 => NodeNews::Located { process, machine: tenure.map_or(0, |it| it.machine) },
-        5 => {
-            let report = Report {
-                sequence: number,
-                key: key_of(state, kind / 8),
-                repeated: machine == 0,
-                resource: service.map(Name::text).unwrap_or_default(),
-                task: "start".into(),
-                interval_ms: 0,
-                outcome: Outcome::new(ResultCode::OK, Status::Done, ""),
-            };
-            NodeNews::Misnumbered { process, report }
-        }
-        6 => {
+        5 | 6 => {
             let progress =
                 Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
-            NodeNews::Ahead { tenant, progress, services }
+            NodeNews::Doubt { tenant, progress, services }
         }
         _ if kind >= 192 => NodeNews::Unseen { process },
-        _ if kind >= 128 => NodeNews::Differs { process, services },
         _ => NodeNews::ConfirmedDown { process },
     }
 }

@@ -275,21 +275,10 @@ pub enum NodeNews {
         process: u64,
         machine: u64,
     },
-    /// The result of an order, under a number that the log has already. The executor's journal is a copy or a backup,
-    /// and its version cannot skip numbers.
-    Misnumbered {
-        process: u64,
-        report: Report,
-    },
-    /// The executor has followed a leader whose entries this log lacks.
-    Ahead {
+    /// The executor's journal and the log disagree, so anything may run on the node.
+    Doubt {
         tenant: Tenant,
         progress: Progress,
-        services: Services,
-    },
-    /// This process and the log may disagree about these services.
-    Differs {
-        process: u64,
         services: Services,
     },
     /// The log may be old, and the node has not joined in time. It had last joined with this process.

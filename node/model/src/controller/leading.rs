@@ -69,11 +69,11 @@ struct Following {
     behind: Option<Behind>,
     /// The services that it holds, once it has named them.
     services: Option<Services>,
-    /// Whether its journal may lack services of its machine's present boot.
-    has_forgotten: bool,
+    /// Whether its journal lacks reports of its machine's present boot.
+    has_gone_back: bool,
     progress: Progress,
     greeting: Greeting,
-    /// Whether its journal was ahead of the log, which now has its account.
+    /// Whether its node was doubted, so that the log is no longer behind its journal.
     is_caught_up_with: bool,
     /// Whether it has followed a leader of a later term.
     has_later_term: bool,
@@ -307,17 +307,7 @@ impl Leading {
                 self.planned_at_ms = now_ms;
                 self.has_planned = self.has_read_log;
             }
-            Command::Life { news: NodeNews::Misnumbered { report, .. }, .. } => {
-                self.open_orders.remove(&report.key);
-            }
-            Command::Life { node, news: NodeNews::Ahead { .. } } => {
-                self.caught_up_with(node, now_ms)
-            }
-            Command::Life { node, news: NodeNews::Differs { .. } } => {
-                if let Some(following) = self.nodes.get_mut(node) {
-                    (following.greeting, following.proposed_change) = (Greeting::Agreed, false);
-                }
-            }
+            Command::Life { node, news: NodeNews::Doubt { .. } } => self.doubted(node, now_ms),
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
@@ -371,8 +361,8 @@ impl Controller {
             FromExecutor::Holds { services, progress } => {
                 (following.services, following.progress) = (Some(services), progress);
                 following.greeting.renew();
-                following.has_forgotten =
-                    self.cluster.nodes.has_forgotten(&node, peer.tenant(), progress.reported);
+                following.has_gone_back =
+                    self.cluster.nodes.has_gone_back(&node, peer.tenant(), progress.reported);
             }
             FromExecutor::Expecting(services) => following.expectation.confirm(services),
             _ if leading.arrivals.intercepts(&node, &message) => {}
@@ -386,7 +376,7 @@ impl Controller {
             FromExecutor::Standing { term, .. } if term < self.term => {}
             // An acknowledgement would hide the gap in its journal.
             FromExecutor::Standing { .. }
-                if following.has_forgotten && !knows(&self.cluster, &peer.executor) =>
+                if following.has_gone_back && !knows(&self.cluster, &peer.executor) =>
             {
                 following.request_reports_again(now.monotonic_ms);
             }
@@ -465,11 +455,6 @@ impl Controller {
             // An acknowledgement was lost, or another copy of the journal has used the number.
             let message = ToExecutor::Acknowledge { upto: applied };
             out.push(tell(peer.connection, message));
-            let is_open = leading.open_orders.get(&report.key).is_some_and(|it| it.node == node);
-            if is_open && !report.repeated {
-                let news = NodeNews::Misnumbered { process: peer.executor.incarnation, report };
-                out.push(submit(now, Command::Life { node: node.to_owned(), news }));
-            }
         } else if report.sequence > following.proposed {
             following.proposed = report.sequence;
             let command = Command::Report { node: node.to_owned(), journal, report };
@@ -548,8 +533,7 @@ impl Controller {
             if !following.proposed_change
                 && !following.awaits_promotion(&self.cluster, executor, now.monotonic_ms)
                 && let Some(command) = arrival(&self.cluster, peer, following)
-                    .or_else(|| following.account(&self.cluster, peer))
-                    .or_else(|| following.greeting.news(&self.cluster, peer))
+                    .or_else(|| following.doubt(&self.cluster, peer))
             {
                 following.proposed_change = true;
                 out.push(submit(now, command));
@@ -604,7 +588,9 @@ impl Controller {
             let record = self.cluster.nodes().get(*node).filter(|it| is_of(it, &peer.executor));
             record.is_some_and(|record| {
                 leading.nodes.get(*node).is_none_or(|it| {
-                    !it.has_stood || it.unplanned > record.applied || it.greeting.differs()
+                    !it.has_stood
+                        || it.unplanned > record.applied
+                        || it.greeting == Greeting::Differs
                 })
             })
         };
@@ -690,7 +676,7 @@ fn arrival(cluster: &Cluster, peer: &Peer, following: &Following) -> Option<Comm
     if is_known || cluster.is_removed(node) {
         return None;
     }
-    let forgotten = following.has_forgotten.then(|| cluster.occupancy().known_services(node));
+    let forgotten = following.has_gone_back.then(|| cluster.occupancy().known_services(node));
     let services = forgotten.into_iter().flatten().chain(services.clone()).collect();
     let news = NodeNews::Hello { tenant, acknowledged: *acknowledged, services };
     Some(Command::Life { node: node.clone(), news })

@@ -73,6 +73,16 @@ pub struct Progress {
     pub acknowledged: u64,
 }
 
+/// No journal makes the log skip to a higher number of a plan or a report.
+pub(crate) const MAX_SKIP: u64 = 1 << 30;
+
+impl Progress {
+    /// Whether the log may skip to these numbers.
+    pub(crate) fn is_credible(self) -> bool {
+        self.plan.max(self.reported) < MAX_SKIP
+    }
+}
+
 /// An executor's last word in a tenure. It starts nothing afterwards.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct SignOff {

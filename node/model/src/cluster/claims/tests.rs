@@ -6,6 +6,7 @@ use crate::cluster::status::Presence;
 use crate::cluster::testing::{Rig, Scripted, Step, graph, next_plan, probe, step};
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;
+use crate::orders::tenure::Progress;
 use crate::orders::{AgentName, OrderKey, Remains};
 
 fn start(node: &'static str) -> Step {
@@ -96,8 +97,11 @@ fn recall_migration_to(sim: &mut Sim, node: &str) -> String {
     let agent =
         AgentName { class: "ocf".into(), provider: Some("lockstep".into()), kind: "Dummy".into() };
     let sent = Remains { task: "migrate_to".into(), agent, parameters: Vec::new() };
-    let process = sim.leading().cluster().nodes()[node].incarnation;
-    let news = NodeNews::Differs { process, services: [("db".to_owned(), sent.clone())].into() };
+    let cluster = sim.leading().cluster();
+    let tenant = cluster.life(node).expect("it has joined").tenant;
+    let progress = Progress { reported: cluster.nodes()[node].applied, ..Progress::default() };
+    let news =
+        NodeNews::Doubt { tenant, progress, services: [("db".to_owned(), sent.clone())].into() };
     sim.commit(Command::Life { node: node.into(), news });
     sent.to_parameter()
 }
@@ -114,12 +118,17 @@ fn a_migration_that_only_its_target_remembers_is_probed_as_it_was_sent() {
 }
 
 #[test]
-fn a_snapshot_from_before_a_migration_lacks_the_service_that_a_probe_has_found() {
+fn a_journal_that_has_gone_back_gets_its_whole_node_probed_and_nothing_stopped() {
     let mut sim = running_on_n3("");
-    recall_migration_to(&mut sim, "n3");
+    sim.kill_executor(2);
+    sim.restore_journal(2, 0);
+    sim.forget_operations();
+    sim.revive(2);
     sim.run(3_000);
-    let differences = sim.leading().cluster().differences("n3", &Default::default(), 0);
-    assert!(differences.contains_key("db"), "{differences:?}");
+    let operations = sim.operations(2);
+    assert!(operations.contains(&"probe db".to_owned()), "{operations:?}");
+    assert!(!operations.contains(&"stop db".to_owned()), "{operations:?}");
+    assert_eq!((runs_on(&sim, "db"), sim.fenced.len()), (vec!["n3".to_owned()], 0));
 }
 
 #[test]

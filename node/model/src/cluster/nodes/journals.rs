@@ -1,48 +1,19 @@
 //! Compares an executor's journal with the log. Either may lack something.
 //!
-//! A journal lacks reports if it is from a backup, or if its disk has refused them. That only matters if one of those
-//! reports has added a service.
+//! A journal lacks reports if it is from a backup, or if its disk has refused them.
 //!
 //! The log lacks entries after a take-over by force. Its picture of a node is then out of date, and its next numbers
 //! for reports and plans have been used there.
 
-use std::collections::BTreeMap;
-
-use lockstep_engine::config::Role;
-
 use super::Nodes;
-use crate::cluster::cib::Cib;
 use crate::cluster::plans::Plans;
 use crate::orders::tenure::{Progress, Tenant};
-use crate::orders::{REMAINS, Report, ResultCode};
-
-/// No journal makes the log skip to a higher number of a plan or a report.
-pub(in crate::cluster) const MAX_SKIP: u64 = 1 << 30;
-
-/// For each node, the sequence number of the latest report that may have added a service.
-pub(in crate::cluster) type LatestServices = BTreeMap<String, u64>;
 
 impl Nodes {
-    /// Looks at a report before it is applied.
-    pub(in crate::cluster) fn note_new_service(&mut self, cib: &Cib, node: &str, report: &Report) {
-        let was_stopped = || cib.role_on(node, &report.resource) == Role::Stopped;
-        let may_add = match report.task.as_str() {
-            "start" => !report.outcome.is_unrecorded(),
-            "migrate_from" => was_stopped(),
-            "monitor" => report.outcome.has_found_service() && was_stopped(),
-            REMAINS => report.outcome.code != ResultCode::NOT_RUNNING && was_stopped(),
-            _ => false,
-        };
-        if may_add {
-            self.latest_services.insert(node.to_owned(), report.sequence);
-        }
-    }
-
-    /// Whether a journal that ends with the report `reported` may lack a service of its machine's present boot.
-    pub(crate) fn has_forgotten(&self, node: &str, tenant: Tenant, reported: u64) -> bool {
-        let applied = self.records.get(node).map(|record| &record.applied);
-        let needed = self.latest_services.get(node).or(applied);
-        self.is_same_boot(node, tenant) && needed.is_some_and(|needed| *needed > reported)
+    /// Whether a journal that ends with the report `reported` lacks some of its machine's present boot.
+    pub(crate) fn has_gone_back(&self, node: &str, tenant: Tenant, reported: u64) -> bool {
+        self.is_same_boot(node, tenant)
+            && self.records.get(node).is_some_and(|record| record.applied > reported)
     }
 
     /// Whether a journal proves that entries were committed which this state lacks.
@@ -54,7 +25,7 @@ impl Nodes {
         progress: Progress,
     ) -> bool {
         let record = self.records.get(node).filter(|record| record.journal == journal);
-        progress.plan.max(progress.reported) < MAX_SKIP
+        progress.is_credible()
             && (progress.plan > plans.planned
                 || record.is_some_and(|record| progress.acknowledged > record.applied))
     }

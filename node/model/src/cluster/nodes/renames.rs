@@ -134,9 +134,9 @@ impl Nodes {
 
     fn translate_news(&self, node: &str, news: &mut NodeNews) {
         match news {
-            NodeNews::Hello { services, .. }
-            | NodeNews::Ahead { services, .. }
-            | NodeNews::Differs { services, .. } => self.translate(node, services),
+            NodeNews::Hello { services, .. } | NodeNews::Doubt { services, .. } => {
+                self.translate(node, services)
+            }
             NodeNews::SignOff(said) => {
                 self.translate(node, &mut said.running);
                 let stopped = said.stopped.iter().map(|name| self.present_name(node, name));
@@ -147,7 +147,6 @@ impl Nodes {
                 let later = self.open_renames(node).filter(|it| it.index > spared.as_of);
                 later.for_each(|rename| rename.apply_to(&mut spared.services));
             }
-            NodeNews::Misnumbered { report, .. } => self.translate_report(node, report),
             NodeNews::ConfirmedDown { .. } | NodeNews::Located { .. } | NodeNews::Unseen { .. } => {
             }
         }

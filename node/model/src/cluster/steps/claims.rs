@@ -1,8 +1,7 @@
-//! Claims the actions that an entry has made due, and has services probed that no claim explains.
+//! Claims the actions that an entry has made due, and doubts a node whose journal differs from the log.
 
 use crate::cluster::event::What;
-use crate::cluster::ledger::Claim;
-use crate::cluster::migrations::traces::{mark_for_probe, sent_from};
+use crate::cluster::migrations::traces::sent_from;
 use crate::cluster::plans::action::instance;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::Presence;
@@ -38,79 +37,49 @@ impl Cluster {
         }
     }
 
-    /// The services about which an executor and the log may disagree. The executor holds `services`, and its journal
-    /// ends with the report `reported`. Any of them may differ if that journal has gone back, as with a snapshot.
-    pub(crate) fn differences(&self, node: &str, services: &Services, reported: u64) -> Services {
-        let record = self.nodes.records.get(node);
-        let Some(applied) = record.map(|record| record.applied).filter(|it| reported <= *it) else {
-            return Services::new();
+    /// Whether a journal that ends with the report `reported` has gone back, or holds a service without a claim.
+    pub(crate) fn contradicts(&self, node: &str, services: &Services, reported: u64) -> bool {
+        let Some(applied) = self.nodes.records.get(node).map(|record| record.applied) else {
+            return false;
         };
-        let is_claimed = |name: &str| self.claims.ledger.get(name, node).is_some();
-        let mut differences = services.clone();
-        self.nodes.translate(node, &mut differences);
-        if reported < applied {
-            let known = self.occupancy().known_services(node).into_iter();
-            differences.extend(known.filter(|(name, _)| is_claimed(name)));
-        } else {
-            differences.retain(|name, _| !is_claimed(name));
-        }
-        // A snapshot can have a guest whose migration has long ended since, or lack it.
-        let may_arrive =
-            |name: &str| self.claims.ledger.get(name, node).is_some_and(Claim::is_arrival);
-        let was_on_its_way = |name: &str| reported < applied && !may_arrive(name);
-        differences.retain(|name, service| !service.is_on_its_way() || was_on_its_way(name));
-        differences
+        let mut held = services.clone();
+        self.nodes.translate(node, &mut held);
+        held.retain(|name, it| !it.is_on_its_way() && self.claims.ledger.get(name, node).is_none());
+        reported < applied || reported == applied && !held.is_empty()
     }
 
-    /// Has the [differences](Self::differences) of a node probed.
-    pub(in crate::cluster) fn probe_differences(
-        &mut self,
-        node: &str,
-        process: u64,
-        services: &Services,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        if !self.nodes.records.get(node).is_some_and(|it| it.online && it.incarnation == process) {
-            return Err(Refusal::Superseded);
-        }
-        self.claims.follow_unexplained(node, services);
-        self.migrations.recall_arrivals(node, services);
-        for (name, service) in services {
-            // A failure says more, and may call for a fencing.
-            if !status::last_change_failed(&self.cib, node, name) {
-                mark_for_probe(&mut self.cib, node, name, &service.agent, news);
-            }
-        }
-        self.interrupt(&format!("the services of {node} differ from the log"), news);
-        Ok(())
-    }
-
-    /// Does without the reports of a journal that is ahead of the log. All resources are probed on its node: a lost
-    /// plan may have started any of them there, also under another name.
-    pub(in crate::cluster) fn catch_up_with(
+    /// Believes neither the journal of a node nor the log. What either has on the node is claimed there, and all resources
+    /// are probed: a lost plan may have started any of them, also under another name.
+    pub(in crate::cluster) fn doubt_node(
         &mut self,
         node: &str,
         tenant: Tenant,
         progress: Progress,
-        services: &Services,
+        mut services: Services,
         news: &mut Vec<What>,
     ) -> Result<(), Refusal> {
         let is_behind = self.nodes.is_behind(&self.plans, node, tenant.journal, progress);
         let record = self.nodes.records.get_mut(node);
-        let record = record.filter(|it| is_behind && it.online && it.incarnation == tenant.process);
+        let record = record.filter(|it| it.online && it.incarnation == tenant.process);
         let record = record.ok_or(Refusal::Superseded)?;
-        record.applied = record.applied.max(progress.reported);
-        self.nodes.latest_services.insert(node.to_owned(), record.applied);
-        self.claims.follow_unexplained(node, services);
-        self.migrations.recall_arrivals(node, services);
+        let has_gone_back = progress.reported < record.applied;
+        if is_behind {
+            record.applied = record.applied.max(progress.reported);
+        }
+        if has_gone_back {
+            let known = self.occupancy().known_services(node).into_iter();
+            services.extend(known.filter(|(name, _)| self.claims.ledger.get(name, node).is_some()));
+        }
+        self.claims.follow_unexplained(node, &services);
+        self.migrations.recall_arrivals(node, &services);
         self.migrations.before_forgetting(&mut self.cib, &self.plans, &self.nodes, node, news);
         self.forget_all_for_probes(node, news);
-        for (resource, service) in services {
+        for (resource, service) in &services {
             status::suspect(&mut self.cib.xml, node, resource, &service.agent);
         }
-        self.nodes.settle_marks(&mut self.cib, node, services);
+        self.nodes.settle_marks(&mut self.cib, node, &services);
         status::bump(&mut self.cib.xml, "num_updates");
-        self.interrupt(&format!("{node} has followed plans that are lost"), news);
+        self.interrupt(&format!("the journal of {node} differs from the log"), news);
         self.give_up_on(node, news);
         Ok(())
     }

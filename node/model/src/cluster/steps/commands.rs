@@ -45,14 +45,8 @@ impl Cluster {
                 Ok(())
             }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
-            NodeNews::Ahead { tenant, progress, services } => {
-                self.catch_up_with(&node, tenant, progress, &services, news)
-            }
-            NodeNews::Misnumbered { process, report } => {
-                self.misnumbered_report(&node, process, report, news)
-            }
-            NodeNews::Differs { process, services } => {
-                self.probe_differences(&node, process, &services, news)
+            NodeNews::Doubt { tenant, progress, services } => {
+                self.doubt_node(&node, tenant, progress, services, news)
             }
             NodeNews::Unseen { process } => self.doubt_absence(&node, process, news),
         }

@@ -19,7 +19,6 @@ use crate::cluster::event::What;
 use crate::cluster::migrations::duplicates;
 use crate::cluster::migrations::inquiries::stops_after_migrations;
 use crate::cluster::migrations::traces::drop_half_migrations;
-use crate::cluster::nodes::journals::MAX_SKIP;
 use crate::cluster::plans::carried::Carried;
 use crate::cluster::plans::deletions::deletions_without_stop;
 use crate::cluster::plans::dependence::Input;
@@ -27,6 +26,7 @@ use crate::cluster::plans::history::{Record, SavedPlan};
 use crate::cluster::plans::policy::Planned;
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::refusal::Refusal;
+use crate::orders::tenure::MAX_SKIP;
 
 /// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
 const STALE_BYTES: RangeInclusive<usize> = 256 << 10..=4 << 20;

@@ -78,23 +78,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// Applies a result whose sequence number was used before. Its order tells that it is new.
-    pub(in crate::cluster) fn misnumbered_report(
-        &mut self,
-        node: &str,
-        process: u64,
-        report: Report,
-        news: &mut Vec<What>,
-    ) -> Result<(), Refusal> {
-        let has_joined =
-            self.nodes.records.get(node).is_some_and(|it| it.online && it.incarnation == process);
-        if !has_joined || self.plans.awaited(report.key).is_none() {
-            return Err(Refusal::Superseded);
-        }
-        self.apply_report(node, report, news);
-        Ok(())
-    }
-
     fn apply_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
         if report.is_of_rename() {
             return self.nodes.confirm_rename(node, report.key);
@@ -116,7 +99,6 @@ impl Cluster {
     }
 
     fn record_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
-        self.nodes.note_new_service(&self.cib, node, &report);
         discount_late_pill(&self.cib, &self.plans, &mut report);
         // The time of the log, at which the cluster could react. Otherwise a failure might count as
         // expired, because a node's clock is behind or there was no leader.

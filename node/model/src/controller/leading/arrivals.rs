@@ -127,7 +127,7 @@ impl Controller {
                 && leading
                     .nodes
                     .get(node)
-                    .is_none_or(|it| it.services.is_none() || it.has_forgotten);
+                    .is_none_or(|it| it.services.is_none() || it.has_gone_back);
             if !has_joined && !is_unfit && leading.refuses(now, &self.cluster, peer, self.term, out)
             {
                 continue;
@@ -173,7 +173,7 @@ impl Controller {
         });
         let following = self.leading.iter().flat_map(|leading| &leading.nodes);
         let forgetful = following.filter(|(node, following)| {
-            following.has_forgotten
+            following.has_gone_back
                 && self.peers.get(*node).is_some_and(|it| has_outlived_fencing(&self.cluster, it))
         });
         let forgetful = forgetful.map(|(node, _)| (node.clone(), Exclusion::OldJournal));

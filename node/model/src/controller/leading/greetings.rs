@@ -1,56 +1,61 @@
-//! Compares the services that an executor names in its greeting with the log.
+//! Doubts a whole node if the journal of its executor differs from the log.
 //!
-//! They differ if a machine was put back to a snapshot with its memory, or if the cluster has gone on without proof.
+//! That happens if either was put back to a snapshot, or if the cluster has gone on without proof.
 
-use super::{Following, knows};
+use super::{Following, Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, NodeNews};
 use crate::controller::{Controller, Peer};
-use crate::orders::tenure::Services;
 
 /// What the leader has made of an executor's latest greeting.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Greeting {
     /// The log needs nothing from it.
     #[default]
     Agreed,
     /// It has to be compared before later reports reach the log.
     New,
-    /// These services have to be probed.
-    Differs(Services),
+    Differs,
 }
 
 impl Greeting {
     pub(super) fn renew(&mut self) {
-        if !self.differs() {
+        if *self == Self::Agreed {
             *self = Self::New;
         }
-    }
-
-    pub(super) fn differs(&self) -> bool {
-        matches!(self, Self::Differs(_))
-    }
-
-    /// The command for the differences, once the executor has joined.
-    pub(super) fn news(&self, cluster: &Cluster, peer: &Peer) -> Option<Command> {
-        let Self::Differs(services) = self else { return None };
-        let (process, services) = (peer.executor.incarnation, services.clone());
-        let news = NodeNews::Differs { process, services };
-        knows(cluster, &peer.executor)
-            .then(|| Command::Life { node: peer.executor.node.clone(), news })
     }
 }
 
 impl Following {
     /// A new tenure needs no comparison, because all of its services are probed.
     pub(super) fn compare_greeting(&mut self, cluster: &Cluster, peer: &Peer) {
-        let (Greeting::New, Some(services)) = (&self.greeting, &self.services) else { return };
+        let (Greeting::New, Some(services)) = (self.greeting, &self.services) else { return };
         let node = &peer.executor.node;
-        let goes_on = cluster.life(node).is_some_and(|life| life.is_open_for(&peer.tenant()));
-        let differences =
-            goes_on.then(|| cluster.differences(node, services, self.progress.reported));
-        self.greeting =
-            differences.filter(|it| !it.is_empty()).map_or(Greeting::Agreed, Greeting::Differs);
+        let differs = cluster.life(node).is_some_and(|life| life.is_open_for(&peer.tenant()))
+            && cluster.contradicts(node, services, self.progress.reported);
+        self.greeting = if differs { Greeting::Differs } else { Greeting::Agreed };
+    }
+
+    /// The command that doubts the node, once its executor has joined.
+    pub(super) fn doubt(&self, cluster: &Cluster, peer: &Peer) -> Option<Command> {
+        let differs = self.greeting == Greeting::Differs || self.is_ahead(cluster, &peer.executor);
+        if !differs || !knows(cluster, &peer.executor) {
+            return None;
+        }
+        let services = self.services.clone()?;
+        let news = NodeNews::Doubt { tenant: peer.tenant(), progress: self.progress, services };
+        Some(Command::Life { node: peer.executor.node.clone(), news })
+    }
+}
+
+impl Leading {
+    /// Skipped reports end no order, so the executor of a doubted node names its orders again.
+    pub(super) fn doubted(&mut self, node: &str, now_ms: u64) {
+        let Some(following) = self.nodes.get_mut(node) else { return };
+        (following.greeting, following.is_caught_up_with) = (Greeting::Agreed, true);
+        (following.proposed_change, following.has_stood) = (false, false);
+        following.request_reports_again(now_ms);
+        self.open_orders.retain(|_, order| order.node != node);
     }
 }
 

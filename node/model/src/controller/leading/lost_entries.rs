@@ -1,6 +1,6 @@
 //! Catches up with executors whose journals are ahead of the log.
 //!
-//! Such an executor may run any service. So nothing is planned or started until the log has its account, or until it
+//! Such an executor may run any service. So nothing is planned or started until its node is [doubted](super::greetings), or until it
 //! has stopped its services because the log calls it fenced. If it remembers a later term than the log has, the group
 //! has to skip that term first.
 
@@ -9,7 +9,6 @@ use lockstep_base::moment::Moment;
 use super::planning::JOINS_WITHIN_MS;
 use super::{Following, Leading, knows};
 use crate::cluster::Cluster;
-use crate::cluster::command::{Command, NodeNews};
 use crate::controller::{Controller, Joined, Peer};
 
 impl Following {
@@ -17,31 +16,13 @@ impl Following {
         !self.is_caught_up_with
             && cluster.is_behind(&executor.node, executor.journal, self.progress)
     }
-
-    /// The command with the account of an executor that has joined, and is ahead.
-    pub(super) fn account(&self, cluster: &Cluster, peer: &Peer) -> Option<Command> {
-        if !self.is_ahead(cluster, &peer.executor) || !knows(cluster, &peer.executor) {
-            return None;
-        }
-        let services = self.services.clone()?;
-        let news = NodeNews::Ahead { tenant: peer.tenant(), progress: self.progress, services };
-        Some(Command::Life { node: peer.executor.node.clone(), news })
-    }
 }
 
 impl Leading {
-    /// Records that the log has an executor's account. Skipped reports end no order, so it names its orders again.
-    pub(super) fn caught_up_with(&mut self, node: &str, now_ms: u64) {
-        let Some(following) = self.nodes.get_mut(node) else { return };
-        following.is_caught_up_with = true;
-        (following.proposed_change, following.has_stood) = (false, false);
-        following.request_reports_again(now_ms);
-        self.open_orders.retain(|_, order| order.node != node);
-    }
-
     /// The number of the next plan. Executors refuse the orders of a lower one than they have seen.
     pub(super) fn next_number(&self, cluster: &Cluster) -> u64 {
-        let ahead = self.nodes.values().filter(|it| it.is_caught_up_with);
+        let ahead =
+            self.nodes.values().filter(|it| it.is_caught_up_with && it.progress.is_credible());
         ahead.map(|it| it.progress.plan).fold(cluster.planned(), u64::max).saturating_add(1)
     }
 }
