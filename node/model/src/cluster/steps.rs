@@ -13,7 +13,7 @@ mod commands;
 pub(super) mod configuration;
 pub(super) mod connections;
 pub(super) mod corrections;
-mod cycles;
+pub(super) mod cycles;
 mod departures;
 mod derived_lives;
 pub(crate) mod expiry;

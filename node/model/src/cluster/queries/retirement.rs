@@ -19,6 +19,7 @@ use crate::cluster::plans::action::{is_probe, meta, resource};
 use crate::cluster::plans::policy::{Planned, Policy};
 use crate::cluster::plans::transition::Transition;
 use crate::cluster::status::configured_primitives;
+use crate::cluster::steps::cycles::awaited_by_cycles;
 use crate::edit::{difference, option};
 use crate::orders::TIMEOUT;
 
@@ -111,11 +112,12 @@ impl Retirement {
             let earlier = nearest(&former, &synapse.inputs, in_plan).into_iter();
             pairs.extend(earlier.map(|earlier| [earlier, later]));
         }
-        // The former graph has no circle. Only the present order of the remaining services can contradict it.
+        // Unless the former graph has a cycle, only the present order of the remaining services can contradict it.
+        let has_cycle = awaited_by_cycles(&former).next().is_some();
         let (own, mixed): (Vec<_>, Vec<_>) = pairs
             .into_iter()
-            .filter(|pair| pair.iter().any(|at| is_deleted(*at)))
-            .partition(|pair| pair.iter().all(|at| is_deleted(*at)));
+            .filter(|pair| pair[0] != pair[1] && pair.iter().any(|at| is_deleted(*at)))
+            .partition(|pair| !has_cycle && pair.iter().all(|at| is_deleted(*at)));
         for [earlier, later] in own {
             retirement.inputs.entry(later).or_default().push(earlier);
         }
@@ -203,7 +205,8 @@ fn manage_everything(cib: &mut Document) {
     }
 }
 
-/// The first actions behind these inputs that the present plan has, too, by their synapses there.
+/// The first actions behind these inputs that the present plan has, too, by their synapses there. A probe orders no
+/// stops: it waits for the unfencing or the connection of its node, and these wait for all stops there.
 fn nearest(
     graph: &Graph,
     inputs: &[u32],
@@ -214,6 +217,7 @@ fn nearest(
         let synapse = &graph.synapses[at as usize];
         match in_plan(&synapse.action) {
             Some(present) => _ = found.insert(present),
+            None if is_probe(&synapse.action) => {}
             None => open.extend(synapse.inputs.iter().filter(|input| seen.insert(**input))),
         }
     }

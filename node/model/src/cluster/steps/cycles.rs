@@ -49,7 +49,7 @@ fn waits_for_own_connection(nodes: &Nodes, graph: &Graph, synapse: usize) -> boo
 }
 
 /// The synapses that are part of a cycle or come before one. Nearly all graphs have none, which takes linear time to see.
-fn awaited_by_cycles(graph: &Graph) -> impl Iterator<Item = usize> {
+pub(in crate::cluster) fn awaited_by_cycles(graph: &Graph) -> impl Iterator<Item = usize> {
     let all = 0..graph.synapses.len();
     let mut followers = vec![0u32; all.len()];
     for input in all.clone().flat_map(|at| inputs(graph, at)) {
