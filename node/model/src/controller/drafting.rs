@@ -143,6 +143,12 @@ impl Controller {
         proposal.map_or(&[], |it| &it.decided)
     }
 
+    /// For how long the entry that is under way has not been committed, in milliseconds.
+    pub(super) fn uncommitted_for_ms(&self, now: Moment) -> u64 {
+        let proposal = self.drafting.as_ref().and_then(|it| it.proposal.as_ref());
+        proposal.map_or(0, |it| now.monotonic_ms.saturating_sub(it.decided_ms))
+    }
+
     /// The leader's draft, unless an entry is under way. It has to equal the committed state.
     pub fn idle_draft(&self) -> Option<&Cluster> {
         let drafting = self.drafting.as_ref().filter(|it| it.proposal.is_none())?;

@@ -39,6 +39,10 @@ impl Controller {
         let (Some(leading), Some(plan)) = (&self.leading, self.cluster.transition()) else {
             return Vec::new();
         };
+        // Then everything waits for the log: the entry's orders are not sent, and no result or timeout counts.
+        if self.uncommitted_for_ms(now) >= NOTICEABLE_MS {
+            return Vec::new();
+        }
         let mut spans: Vec<_> = leading.spans(self.patience_ms()).collect();
         spans.retain(|(_, span)| now.monotonic_ms.saturating_sub(span.since_ms) >= NOTICEABLE_MS);
         spans.sort_by_key(|(_, span)| span.since_ms);
