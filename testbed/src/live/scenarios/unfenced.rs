@@ -1,7 +1,7 @@
 //! A pair whose operator has disabled fencing.
 //!
-//! While the link is cut, it has two logs and two databases. The observer's rules forbid both, so from then on the story
-//! only asks the hosts' commands and the witness.
+//! It recovers services without a fencing, and has two logs and two databases while its link is cut. The testbed's rules
+//! forbid all that, so the story asks the hosts' commands and the witness.
 
 use super::cib::DATABASE;
 use super::everyday::{nobody_fenced, runs_on, started};
@@ -17,7 +17,6 @@ pub(super) async fn dies_and_splits(story: &mut Story) -> Told {
     story.power_off(busy, Off::LosingUnsynced)?;
     starts_database(story, other(busy), before).await?;
     both_vote(story).await?;
-    story.check()?;
 
     let first = story.random.between(1, 2);
     for (round, winner) in [first, other(first)].into_iter().enumerate() {
