@@ -52,7 +52,16 @@ impl Controller {
     pub(in crate::controller) fn set_apart(&mut self, since: Option<u64>, now: Moment) {
         let is_own = self.cluster.versions().is_voter(self.settings.id);
         let apart = |index| Apart { index, since_ms: now.monotonic_ms, has_led: false };
-        self.observations.apart = since.filter(|_| is_own).map(apart);
+        let seen = &mut self.observations;
+        if seen.apart.is_some() && since.is_none() {
+            seen.reunited_in = Some(self.term);
+        }
+        seen.apart = since.filter(|_| is_own).map(apart);
+    }
+
+    /// Whether the other controller has returned to this leader, so that a later term can only be of a log that is gone.
+    pub(in crate::controller) fn has_reunited(&self) -> bool {
+        self.observations.reunited_in == Some(self.term)
     }
 
     /// What this controller has to report now.
