@@ -9,7 +9,6 @@ use lockstep_daemon::analysis::remedies::take_measure;
 use lockstep_daemon::api::types::{Preview, Supposed};
 use lockstep_engine::explain::Measure;
 use lockstep_engine::parse::{Document, Limits};
-use lockstep_engine::simulate::Injections;
 use lockstep_model::cluster::attributes;
 use lockstep_model::edit::difference;
 
@@ -93,12 +92,7 @@ fn compare(
     let by_remedy = remedy.map(|measure| {
         assert_eq!(measure.command(), format!("lockstep {command}"));
         let mut cib = parse(before);
-        assert!(take_measure(
-            &mut cib,
-            &measure,
-            Clock::start().local(),
-            &mut Injections::default()
-        ));
+        assert!(take_measure(&mut cib, &measure, Clock::start().local()));
         cib
     });
     for other in [by_page(cluster, before, query)].into_iter().chain(by_remedy) {
@@ -224,12 +218,7 @@ fn compare_cleanups(names: &[&str]) {
     for &id in names {
         fail_all();
         let (mut cib, measure) = (present(), Measure::CleanUp { resource: id.to_owned() });
-        assert!(take_measure(
-            &mut cib,
-            &measure,
-            Clock::start().local(),
-            &mut Injections::default()
-        ));
+        assert!(take_measure(&mut cib, &measure, Clock::start().local()));
         let by_remedy = cleaned(&cib);
         assert!((1..=2).contains(&by_remedy.len()), "{id}: {by_remedy:?}");
         cluster.ok(&measure.command());

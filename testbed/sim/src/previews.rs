@@ -17,8 +17,8 @@ use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Command;
 
 use self::reading::{Places, failed_places, places, promised, shown_places};
-use super::cib::Configuration;
-use super::mode::Setup;
+use super::cib::{Configuration, REDIS};
+use super::mode::{Mode, Setup};
 use super::script::Choices;
 use super::world::{ServiceRole, World, note};
 use super::{Finding, Profile, Simulation};
@@ -43,6 +43,14 @@ pub(super) fn world(simulation: &Simulation) -> World {
     world.scenario.trouble_us = 2_000_000;
     let nodes = world.configuration.nodes.clone();
     world.configuration = Configuration::new(&mut Random::new(simulation.seed), nodes, false);
+    if simulation.mode == Mode::Previews {
+        // The engine's input has corrections for both.
+        let mut random = Random::new(simulation.seed ^ 0xc0aa);
+        world.configuration.fences_storage = random.per_mille(300);
+        if random.per_mille(300) {
+            world.configuration.stateful_agent = REDIS;
+        }
+    }
     // No preview can know which node an agent will prefer.
     world.agents_have_favourites = false;
     world
@@ -145,7 +153,8 @@ pub(super) fn broken_assumption<'p>(
 /// that were said to wait for that.
 fn check_release(world: &mut World, preview: &Preview) -> Result<(), Finding> {
     let down = Vec::from_iter(preview.effects.iter().filter(|effect| effect.stays_down));
-    let Some(machine) = world.broken_plug.filter(|_| !down.is_empty()) else { return Ok(()) };
+    let unfenced = world.broken_plug.filter(|machine| !world.machines[*machine].on);
+    let Some(machine) = unfenced.filter(|_| !down.is_empty()) else { return Ok(()) };
     if world.random.per_mille(500) {
         return Ok(());
     }

@@ -52,7 +52,7 @@ pub(crate) fn of_all_nodes(
         let cluster = Cluster::read(cib, now).ok()?;
         let mut all: BTreeMap<String, BTreeMap<Subject, Check>> = BTreeMap::new();
         for (node, check) in
-            devices(cib, voters, &cluster.state).chain(services(cib, &cluster, now)?)
+            devices(cib, voters, &cluster.state, now).chain(services(cib, &cluster, now)?)
         {
             all.entry(node).or_default().entry(check.subject.clone()).or_insert(check);
         }
@@ -65,13 +65,13 @@ fn devices(
     cib: &Document,
     voters: &BTreeSet<String>,
     state: &State,
+    now: Timestamp,
 ) -> impl Iterator<Item = (String, Check)> + use<> {
-    let nodes = state.nodes.enumerate().map(|(id, node)| (node, state.node_states[id].online));
-    let nodes: Vec<_> = nodes.collect();
-    let names = nodes.iter().map(|(node, online)| (node.name.as_str(), *online));
-    let sandbox = Sandbox::new(cib.clone(), names, 1, Arc::new(Engine));
-    let targets = nodes.iter().filter(|(node, online)| *online && node.kind != NodeKind::Guest);
-    let targets: Vec<&str> = targets.map(|(node, _)| node.name.as_str()).collect();
+    let sandbox = Sandbox::new(cib.clone(), state, now, 1, Arc::new(Engine));
+    let nodes = state.nodes.enumerate();
+    let targets =
+        nodes.filter(|(id, node)| state.node_states[*id].online && node.kind != NodeKind::Guest);
+    let targets: Vec<&str> = targets.map(|(_, node)| node.name.as_str()).collect();
     possible_calls(sandbox.cluster(), voters, &targets, OPERATORS).into_iter().map(
         |(node, call)| {
             let target = call.parameter(TARGET).unwrap_or_default().to_owned();

@@ -1,9 +1,9 @@
 //! Drills: plays failures through before they happen, and predicts their outcome.
 //!
 //! A [`Baseline`] is a cluster with nothing left to do. [`Baseline::play`] copies it, lets the faults of a [`Scenario`]
-//! strike, and carries out the engine's plans in virtual time, until no further plan is due. The engine, the replicated
-//! state and the choice of fence devices are the real ones. Only the agents are modelled: they succeed unless a
-//! check has found a defect, and take as long as they did last time.
+//! strike, and carries out plans in virtual time, until no further plan is due. The steps of the leader, the waits of its
+//! dispatcher, the choice of fence devices and the plans without a quorum are the real ones. Only the agents are
+//! modelled: they succeed unless a check has found a defect, and take as long as they did last time.
 //!
 //! Nothing here does I/O or reads a clock.
 
@@ -38,12 +38,12 @@ pub use scenario::{AgentFailure, Fault, TimedFault};
 use lockstep_model::checks;
 use lockstep_model::cluster::Refusal;
 use lockstep_model::cluster::plans::policy::guarded;
-use lockstep_model::cluster::sandbox::Sandbox;
+use lockstep_model::cluster::sandbox::{self, Sandbox};
 use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::controller::forecast::obstacle_to_fencing;
 use lockstep_model::known_agents::Fact;
-use lockstep_model::policy::Engine;
+use lockstep_model::policy::{Engine, Replanner};
 
 use super::replication::Replication;
 use crate::api::types::{Drill, DrillConditions, LostService};
@@ -123,15 +123,12 @@ impl Baseline {
         catching(|| {
             let observed = lockstep_engine::Cluster::read(&cib, now)?;
             let state = &observed.state;
-            let nodes =
-                state.nodes.enumerate().map(|(id, node)| (node, state.node_states[id].online));
-            let nodes: Vec<_> = nodes.collect();
             if conditions.voters.is_empty() {
-                for (node, online) in
-                    nodes.iter().filter(|(node, _)| node.kind == NodeKind::Cluster)
-                {
+                let nodes = state.nodes.enumerate();
+                for (id, node) in nodes.filter(|(_, node)| node.kind == NodeKind::Cluster) {
                     conditions.voters.insert(node.name.clone());
-                    conditions.silent.extend((!online).then(|| node.name.clone()));
+                    let is_silent = !state.node_states[id].online;
+                    conditions.silent.extend(is_silent.then(|| node.name.clone()));
                 }
             }
             // The controller of a node that has just left may still answer.
@@ -139,17 +136,14 @@ impl Baseline {
                 conditions.voters.iter().filter(|voter| status::has_left_in_order(&cib, voter));
             conditions.silent.extend(have_left.cloned());
             conditions.learn_from_status(&cib);
-            // The executor of a remote node runs before its connection is started.
-            let nodes = nodes.iter().map(|(node, online)| {
-                (node.name.as_str(), *online || node.kind != NodeKind::Cluster)
-            });
             let defects = checks::of_services(&cib);
             let replications = Replication::all(&cib, &observed, now);
             let barred = barred_replicas(&replications);
             let awaiting = replications.into_iter().filter(|it| it.has(Fact::AwaitsReplicas));
             let synchronous = awaiting.flat_map(|it| it.primitives).collect();
-            let mut sandbox = Sandbox::new(cib, nodes, conditions.voters.len(), Arc::new(Engine));
-            sandbox.set_clock(now.seconds);
+            // The plans of all drills differ little, so they share what the engine keeps.
+            let policy = Arc::new(Replanner::default());
+            let sandbox = Sandbox::new(cib, state, now, conditions.voters.len(), policy);
             let (services, departed) = (Services::of(state), BTreeSet::new());
             Ok(Self {
                 services,
@@ -256,12 +250,7 @@ pub fn with_configuration(cib: &Document, new: &Document) -> Document {
 
 /// The same, or why the cluster would refuse that configuration.
 pub fn try_configuration(cib: &Document, new: &Document) -> Result<Document, Refusal> {
-    let members = status::node_names(cib);
-    let nodes =
-        members.iter().map(|name| (name.as_str(), status::member_since(cib, name).is_some()));
-    let mut sandbox = Sandbox::new(cib.clone(), nodes, 0, Arc::new(Engine));
-    sandbox.try_to_configure(new)?;
-    Ok(sandbox.cluster().cib().clone())
+    sandbox::reconfigured(cib, new, Arc::new(Engine))
 }
 
 fn start_nodes(cib: &mut Document, now: Timestamp) {

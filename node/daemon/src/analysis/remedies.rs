@@ -1,4 +1,4 @@
-//! Finds remedies for a resource that is down, and proves each on a copy of the CIB.
+//! Finds remedies for a resource that is down, and proves each in a sandbox.
 //!
 //! The engine proposes measures. Each is tried alone. If none is enough, more and more are taken together, the
 //! lightest first, until the resource runs; then those that it does not need are dropped again. The proof assumes
@@ -9,22 +9,27 @@ mod apply;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use lockstep_base::text::listed;
 use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, Measure, Proposal, Remedy};
 use lockstep_engine::parse::Document;
-use lockstep_engine::simulate::{self, Injections, Settings};
 use lockstep_engine::time::Timestamp;
+use lockstep_model::cluster::plans::action::expected_code;
+use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::{self, Role};
+use lockstep_model::controller::SandboxDispatch;
 use lockstep_model::edit;
 use lockstep_model::known_agents::Fact;
+use lockstep_model::orders::{Outcome, ResultCode, Status};
+use lockstep_model::policy::Replanner;
 
 pub use self::apply::apply as take_measure;
 use super::replication::Replication;
 
 /// Upper bound on the plans after a change. A cluster that needs more does not come to rest.
-const PLANS: usize = 5;
+const PLANS: usize = 20;
 /// Upper bound on the measures that are tried alone, and on those that are taken together.
 const MEASURES: usize = 48;
 /// Upper bounds on the alternatives that are shown, and on the other resources that one names.
@@ -210,36 +215,50 @@ impl Search<'_> {
     /// The cluster after some measures and the plans that follow; `None` if one cannot be taken.
     fn rest_after(&self, steps: &[Proposal]) -> Result<Option<Rest>, OutOfTime> {
         let mut cib = self.cib.clone();
-        let mut injections = Injections::default();
-        for step in steps {
-            if !apply::apply(&mut cib, &step.measure, self.now, &mut injections) {
-                return Ok(None);
-            }
+        if !steps.iter().all(|step| apply::apply(&mut cib, &step.measure, self.now)) {
+            return Ok(None);
         }
-        for _ in 0..PLANS {
-            if !(self.has_time)() {
-                return Err(OutOfTime);
-            }
-            let settings = Settings {
-                execute: true,
-                quiet: true,
-                injections: std::mem::take(&mut injections),
-                wall_clock: self.now.seconds,
-                ..Settings::default()
-            };
-            let Ok(simulated) = simulate::run(&mut cib, self.now, &settings) else {
-                return Ok(None);
-            };
-            let graph = simulated.decided.and_then(|(.., graph)| graph);
-            if graph.is_none_or(|graph| graph.synapses.is_empty()) {
-                break;
-            }
-        }
+        let Some(cib) = self.settled(cib)? else { return Ok(None) };
         let places = view::resources_at(&cib, self.now).into_iter().map(|resource| {
             let active = resource.active.into_iter().filter(|on| on.role != Role::Stopped);
             (resource.id, active.map(|on| (on.node, on.role)).collect())
         });
         Ok(Some(Rest { places: places.collect(), cib }))
+    }
+
+    /// A CIB after the plans that follow from it; `None` if the engine refuses it.
+    fn settled(&self, cib: Document) -> Result<Option<Document>, OutOfTime> {
+        let Ok(Cluster { state, .. }) = Cluster::read(&cib, self.now) else { return Ok(None) };
+        let mut sandbox = Sandbox::new(cib, &state, self.now, 1, Arc::new(Replanner::default()));
+        for _ in 0..PLANS {
+            if sandbox.cluster().wanted().is_none() {
+                break;
+            }
+            if !(self.has_time)() {
+                return Err(OutOfTime);
+            }
+            sandbox.plan([]);
+            complete_plan(&mut sandbox);
+        }
+        let cluster = sandbox.cluster();
+        Ok(cluster.transition().map(|_| cluster.cib().clone()))
+    }
+}
+
+/// Gives each order of the plan in force the result that the plan expects.
+fn complete_plan(sandbox: &mut Sandbox) {
+    let mut dispatch = SandboxDispatch::default();
+    loop {
+        // A result may abandon the plan, so all orders that are due leave before it.
+        let orders = Vec::from_iter(std::iter::from_fn(|| dispatch.give_next(sandbox.cluster())));
+        if orders.is_empty() {
+            return;
+        }
+        for order in orders {
+            dispatch.end(&order);
+            let outcome = Outcome::new(ResultCode(expected_code(&order.action)), Status::Done, "");
+            sandbox.end(order.key, &order.action, outcome);
+        }
     }
 }
 

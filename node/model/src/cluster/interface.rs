@@ -23,7 +23,7 @@ use super::plans::action::{is_on, meta};
 use super::plans::agreement::Agreement;
 use super::plans::history::{Endings, History};
 use super::plans::orders::Order;
-use super::plans::policy::Reached;
+use super::plans::policy::{Policy, Reached};
 use super::plans::transition::Transition;
 use super::status::{self, base_name, fencing_request};
 use super::steps::expiry::next_expiry;
@@ -248,6 +248,10 @@ impl Cluster {
         self.cib.time
     }
 
+    pub(crate) fn policy(&self) -> &dyn Policy {
+        &*self.cib.policy
+    }
+
     pub(crate) fn withholding_device(&self, node: &str, enabled: &[Configured]) -> Option<String> {
         self.fencing.withholding_device(&self.cib, &self.plans, node, enabled)
     }
@@ -372,7 +376,7 @@ impl Cluster {
     }
 
     /// Whether a node is a guest, or the container of a bundle.
-    pub(crate) fn runs_in_resource(&self, node: &str) -> bool {
+    pub fn runs_in_resource(&self, node: &str) -> bool {
         self.nodes.remote.get(node).is_some_and(|how| *how != Reached::Remote)
     }
 

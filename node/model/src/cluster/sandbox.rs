@@ -1,27 +1,33 @@
-//! A private copy of the replicated state, in which failures can be played.
+//! A draft that is never proposed, for previews, drills and remedies.
 //!
-//! Losses and results go through the same code as entries of the log, so a sandbox abandons and repeats plans when the
-//! real cluster would. It saves no inputs and computes no digests.
+//! A sandbox decides nothing itself. It turns each event into the command that a leader would submit, and passes that to
+//! [`Cluster::apply`]. So its plans have all corrections, and its starts need their claims.
+//!
+//! Clients and files only have a CIB, so the lives and the claims are derived from that. The other tables begin empty.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lockstep_engine::graph::Graph;
+use lockstep_engine::config::NodeKind;
+use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
+use lockstep_engine::state::State;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
-use super::command::{Command, Lifetime, NodeNews};
+use super::command::{Command, Lifetime, NodeNews, Running, Submission};
 use super::event::What;
 use super::nodes::NodeRecord;
-use super::plans::action::is_on_connection;
-use super::plans::policy::{Digest, Policy};
-use super::plans::transition::Transition;
+use super::plans::action::{instance, interval_ms, is_on_connection, is_switching_off};
+use super::plans::policy::Policy;
 use super::refusal::Refusal;
-use super::steps::results::Ordered;
-use super::{Cluster, status};
+use super::{Cluster, Leadership, status};
 use crate::orders::tenure::{Services, Tenant};
-use crate::orders::{OrderKey, Outcome, Report};
+use crate::orders::{FENCE, OrderKey, Outcome, Report, SWITCHING_OFF};
+
+/// A sandbox has one leader, one term, and one journal on each node.
+const LEADERSHIP: Leadership = Leadership { controller: 0, term: 0 };
+const JOURNAL: u64 = 0;
 
 /// Plans are numbered from here, so that they count as later than those in the CIB's histories.
 const FIRST_PLAN: u64 = 1_000_000_000;
@@ -54,113 +60,156 @@ fn records<'n>(
 ) -> BTreeMap<String, NodeRecord> {
     let record = |(name, online): (&str, bool)| {
         let id = status::node_id(cib, name).unwrap_or_else(|| name.to_owned());
-        (name.to_owned(), NodeRecord { id, journal: 0, incarnation: 0, applied: 0, online })
+        (name.to_owned(), NodeRecord { id, journal: JOURNAL, incarnation: 0, applied: 0, online })
     };
     nodes.map(record).collect()
 }
 
+/// The CIB that a cluster would have after its configuration was replaced by that of `new`. The engine may refuse `cib`.
+pub fn reconfigured(
+    cib: &Document,
+    new: &Document,
+    policy: Arc<dyn Policy>,
+) -> Result<Document, Refusal> {
+    let names = status::node_names(cib);
+    let nodes = names.iter().map(|name| (name.as_str(), status::member_since(cib, name).is_some()));
+    let mut cluster = cluster_of(cib.clone(), nodes, 0, policy);
+    cluster.carry_out(replacement(new), &mut Vec::new())?;
+    Ok(cluster.cib.xml)
+}
+
+fn replacement(new: &Document) -> Command {
+    Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() }
+}
+
+/// A cluster with this CIB and number of voting controllers. `nodes` has each node's name, and whether it is online.
+fn cluster_of<'n>(
+    cib: Document,
+    nodes: impl Iterator<Item = (&'n str, bool)>,
+    voters: usize,
+    policy: Arc<dyn Policy>,
+) -> Cluster {
+    let mut cluster = Cluster::new("sandbox", voters, policy);
+    cluster.nodes.records = records(&cib, nodes);
+    (cluster.cib.xml, cluster.cib.is_configured) = (cib, true);
+    cluster.plans.planned = FIRST_PLAN;
+    cluster.nodes.find_remote_nodes(&mut cluster.cib);
+    cluster.derive_lives();
+    cluster.note_watchdogs();
+    cluster
+}
+
 /// A cluster that exists only in memory.
-pub struct Sandbox(Cluster);
+#[derive(Clone)]
+pub struct Sandbox {
+    cluster: Cluster,
+    utc_offset: i32,
+}
 
 impl Sandbox {
-    /// A cluster with this CIB and number of voting controllers. `nodes` has each node's name, and whether it is online.
-    pub fn new<'n>(
+    /// A cluster with this CIB and number of voting controllers, whose first plan is due. `state` is the engine's view of
+    /// the CIB.
+    pub fn new(
         cib: Document,
-        nodes: impl Iterator<Item = (&'n str, bool)>,
+        state: &State,
+        now: Timestamp,
         voters: usize,
         policy: Arc<dyn Policy>,
     ) -> Self {
-        let mut cluster = Cluster::new("sandbox", voters, policy);
-        cluster.nodes.records = records(&cib, nodes);
-        (cluster.cib.xml, cluster.cib.is_configured) = (cib, true);
-        cluster.plans.planned = FIRST_PLAN;
+        // The executor of a remote node runs before its connection is started.
+        let nodes = state.nodes.enumerate().map(|(id, node)| {
+            (node.name.as_str(), state.node_states[id].online || node.kind != NodeKind::Cluster)
+        });
+        let mut cluster = cluster_of(cib, nodes, voters, policy);
+        (cluster.leadership, cluster.cib.time) = (Some(LEADERSHIP), now.seconds);
         cluster.plans.wanted = Some("the sandbox is new".to_owned());
-        cluster.nodes.find_remote_nodes(&mut cluster.cib);
-        cluster.derive_lives();
-        cluster.note_watchdogs();
-        Self(cluster)
-    }
-
-    /// A copy without the plan in force.
-    pub fn fork(&self) -> Self {
-        let Self(from) = self;
-        let mut cluster = Cluster::new(&from.name, from.voters, from.cib.policy.clone());
-        cluster.cib.xml = from.cib.xml.clone();
-        (cluster.cib.is_configured, cluster.cib.time) = (true, from.cib.time);
-        cluster.nodes.records.clone_from(&from.nodes.records);
-        cluster.nodes.lives.clone_from(&from.nodes.lives);
-        cluster.nodes.remote.clone_from(&from.nodes.remote);
-        cluster.plans.planned = from.plans.planned;
-        cluster.plans.wanted.clone_from(&from.plans.wanted);
-        Self(cluster)
+        cluster.derive_claims();
+        Self { cluster, utc_offset: now.offset }
     }
 
     pub fn cluster(&self) -> &Cluster {
-        &self.0
+        &self.cluster
     }
 
     pub fn is_online(&self, node: &str) -> bool {
-        self.0.nodes.records.get(node).is_some_and(|record| record.online)
+        self.cluster.nodes.is_online(node)
     }
 
     /// Sets the time of what follows, in seconds since the epoch.
     pub fn set_clock(&mut self, seconds: i64) {
-        self.0.cib.time = seconds;
+        self.cluster.cib.time = seconds;
     }
 
-    /// The input of the next plan.
-    pub fn next_input(&mut self, now: Timestamp) -> &Document {
-        self.0.avoid_sick_nodes(now);
-        &self.0.cib
+    /// Makes the next plan, which takes these orders along. If the engine refuses its input, no plan is in force.
+    pub fn plan(&mut self, under_way: impl IntoIterator<Item = OrderKey>) {
+        let (transition, utc_offset) = (self.cluster.planned() + 1, self.utc_offset);
+        let since = self.cluster.time();
+        let under_way = Vec::from_iter(under_way.into_iter().map(|key| Running { key, since }));
+        self.apply(if under_way.is_empty() {
+            Command::Plan { transition, utc_offset }
+        } else {
+            Command::Overtake { transition, utc_offset, term: LEADERSHIP.term, under_way }
+        });
     }
 
-    /// Asks for another plan if the last one has left work. That costs a plan, so it only happens on request.
-    pub fn follow_up(&mut self) {
-        self.0.follow_up_once_more();
+    /// The engine's input for the next plan, with all corrections.
+    pub fn into_next_input(mut self) -> Option<Document> {
+        self.plan([]);
+        self.cluster.plans.new_input
     }
 
-    /// Puts a plan in force.
-    pub fn begin(&mut self, graph: Graph, now: Timestamp) {
-        let Self(cluster) = self;
-        cluster.plans.planned += 1;
-        cluster.plans.wanted = None;
-        cluster.plans.transition =
-            Some(Transition::new(cluster.plans.planned, 0, now, graph, Digest::default()));
-        cluster.advance(&mut Vec::new());
-    }
-
-    /// Ends an action of the plan in force.
-    pub fn end(&mut self, synapse: u32, outcome: Outcome) {
-        let Some(transition) = &self.0.plans.transition else {
-            return;
-        };
-        let action = transition.action(synapse).clone();
-        let key = OrderKey { transition: transition.number, action: action.id };
-        let outcome = Outcome { began_at: self.0.cib.time, ..outcome };
-        if is_on_connection(&action) {
+    /// Reports the result of an order.
+    pub fn end(&mut self, key: OrderKey, action: &GraphAction, outcome: Outcome) {
+        let node = action.node.as_ref().map_or("", |node| &node.name);
+        let resource = instance(action).unwrap_or_default();
+        if is_on_connection(action) {
+            // A change of the configuration has added this node.
+            if self.cluster.is_remote(resource) && !self.cluster.nodes().contains_key(resource) {
+                self.boot(resource);
+            }
             return self.apply(Command::Connection { key, outcome });
         }
-        let ordered = Ordered { synapse, action, order: key };
-        self.0.result(ordered.node(), &ordered, outcome, &mut Vec::new());
-        if ordered.action.to_task() == Task::Shutdown {
-            self.remove(ordered.node(), true);
+        let mut report = Report {
+            sequence: 0,
+            key,
+            repeated: false,
+            resource: resource.to_owned(),
+            task: action.task.clone(),
+            interval_ms: interval_ms(action),
+            outcome,
+        };
+        if action.to_task() == Task::Fence {
+            report.task = FENCE.to_owned();
         }
+        if is_switching_off(action) {
+            report.resource = format!("{SWITCHING_OFF}{node}");
+        }
+        if let (Task::Delete, Some(primitive)) = (action.to_task(), &action.primitive)
+            && let Some(numbered) = &primitive.long_id
+        {
+            // A file from an old Pacemaker has the history of an anonymous clone under this name.
+            status::forget_resource(&mut self.cluster.cib.xml, node, numbered);
+        }
+        // No step depends on the executor of a fencing, so its target stands in.
+        self.report(node, report);
+        if action.to_task() == Task::Shutdown {
+            self.remove(node, true);
+        }
+    }
+
+    /// Ends an order that no executor can carry out.
+    pub fn give_up(&mut self, key: OrderKey, reason: &str) {
+        self.apply(Command::GiveUp { key, reason: reason.to_owned() });
     }
 
     /// Replaces the configuration by that of another CIB.
     pub fn configure(&mut self, new: &Document) {
-        // A refused one changes nothing, as in the log.
-        let _ = self.try_to_configure(new);
-    }
-
-    pub fn try_to_configure(&mut self, new: &Document) -> Result<(), Refusal> {
-        let command = Command::ReplaceConfig { expected: None, cib: new.to_xml().into_bytes() };
-        self.0.carry_out(command, &mut Vec::new())
+        self.apply(replacement(new));
     }
 
     /// Starts a node.
     pub fn boot(&mut self, node: &str) {
-        let tenant = Tenant { journal: 0, process: self.incarnation(node) + 1, tenure: None };
+        let tenant = Tenant { journal: JOURNAL, process: self.incarnation(node) + 1, tenure: None };
         let news = NodeNews::Hello { tenant, acknowledged: 0, services: Services::new() };
         self.apply(Command::Life { node: node.to_owned(), news });
     }
@@ -182,7 +231,7 @@ impl Sandbox {
         let incarnation = self.incarnation(node);
         self.apply(Command::NodeLost { node: node.to_owned(), incarnation, clean });
         // The engine fences the leader's node last. But the leader that makes the next plan is a survivor.
-        let (cib, nodes) = (&mut self.0.cib.xml, &self.0.nodes.records);
+        let (cib, nodes) = (&mut self.cluster.cib.xml, &self.cluster.nodes.records);
         let root = cib.root();
         let has_led =
             nodes.get(node).is_some_and(|lost| cib.attr(root, "dc-uuid") == Some(&lost.id));
@@ -203,8 +252,8 @@ impl Sandbox {
 
     /// The interval of the most frequent monitor that watches a resource on a node, in milliseconds.
     pub fn monitor_interval_ms(&self, node: &str, resource: &str) -> Option<u64> {
-        let history = status::resource_history(&self.0.cib, node, resource)?;
-        status::entries(&self.0.cib, history)
+        let cib = self.cluster.cib();
+        status::entries(cib, status::resource_history(cib, node, resource)?)
             .filter(|entry| entry.task() == "monitor" && !entry.has_failed())
             .filter_map(|entry| entry.interval_ms().filter(|ms| *ms > 0))
             .min()
@@ -214,22 +263,30 @@ impl Sandbox {
     pub fn observe(&mut self, node: &str, resource: &str, interval_ms: u64, outcome: Outcome) {
         let report = Report {
             sequence: 0,
-            key: OrderKey { transition: self.0.plans.planned, action: 0 },
+            key: OrderKey { transition: self.cluster.planned(), action: 0 },
             repeated: true,
             resource: resource.to_owned(),
             task: "monitor".to_owned(),
             interval_ms,
-            outcome: Outcome { began_at: self.0.cib.time, ..outcome },
+            outcome,
         };
-        self.0.observe(node, &report, &mut Vec::new());
+        self.report(node, report);
+    }
+
+    /// Submits a report as the next one of a node's journal.
+    fn report(&mut self, node: &str, report: Report) {
+        let sequence = self.cluster.nodes().get(node).map_or(0, |record| record.applied) + 1;
+        let report = Report { sequence, ..report };
+        self.apply(Command::Report { node: node.to_owned(), journal: JOURNAL, report });
     }
 
     fn incarnation(&self, node: &str) -> u64 {
-        self.0.nodes.records.get(node).map_or(0, |record| record.incarnation)
+        self.cluster.nodes().get(node).map_or(0, |record| record.incarnation)
     }
 
+    /// A refused command changes nothing, as on a leader.
     fn apply(&mut self, command: Command) {
-        // A refused command changes nothing, as in the log.
-        let _ = self.0.carry_out(command, &mut Vec::new());
+        let (index, at) = (self.cluster.index() + 1, self.cluster.time());
+        self.cluster.apply(index, Submission::new(at, command));
     }
 }

@@ -15,6 +15,7 @@ pub(super) mod connections;
 pub(super) mod corrections;
 pub(super) mod cycles;
 mod departures;
+mod derived_claims;
 mod derived_lives;
 pub(crate) mod expiry;
 pub(super) mod fencing;

@@ -4,6 +4,8 @@
 //! status can ask the same question.
 
 mod fencings;
+mod gate;
+mod sandboxed;
 mod secrets;
 mod wait;
 
@@ -14,6 +16,8 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::task::Task;
 
 use self::fencings::voter_to_be_fenced;
+use self::gate::Gate;
+pub use self::sandboxed::{SandboxDispatch, SandboxOrder};
 pub use self::wait::Wait;
 use super::assignment::{self, Assignment};
 use super::fencing::last_vote::Postponed;
@@ -26,10 +30,8 @@ use super::round::Round;
 use super::{Controller, Effect, Peer, connections, submit, tell};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::action::is_unfencing;
-use crate::cluster::plans::action::{is_own, migration_target, resource, waits_for_probes};
+use crate::cluster::plans::action::{is_own, is_unfencing};
 use crate::cluster::plans::transition::Transition;
-use crate::cluster::queries::obstacles::Obstacle;
 use crate::orders::{ConnectionId, Order, OrderKey, ToExecutor, Work};
 
 /// What to do with an action that is due.
@@ -69,10 +71,11 @@ impl Dispatch<'_> {
             return Next::Nothing;
         }
         let action = self.limits.transition.action(synapse);
-        self.wait_for_results(synapse, leading)
-            .or_else(|| self.limits.hold(action, jobs, &leading.open_orders))
-            .or_else(|| self.wait_for_instances(synapse))
-            .or_else(|| self.wait_for_nodes(action, leading))
+        let Self { cluster, limits, awaited, .. } = *self;
+        let Leading { open_orders, former_relatives, .. } = leading;
+        Gate { cluster, limits, open_orders, former_relatives, awaited }
+            .wait(synapse, jobs)
+            .or_else(|| self.wait_for_receiver(action, leading))
             .or_else(|| self.wait_for_pause(synapse, leading, now))
             .map(Next::Wait)
             .or_else(|| self.before_fencing(action, leading, now))
@@ -90,64 +93,8 @@ impl Dispatch<'_> {
             || leading.resets.contains_key(&key)
     }
 
-    /// Waits for results that the graph does not show as inputs.
-    fn wait_for_results(&self, synapse: u32, leading: &Leading) -> Option<Wait> {
-        let transition = self.limits.transition;
-        let action = transition.action(synapse);
-        if let Some(running) = leading.former_relatives.awaited_by(transition, synapse) {
-            let resource = resource(transition.action(running)).unwrap_or_default().to_owned();
-            return Some(Wait::FormerRelative { resource });
-        }
-        // A probe that is held back may be waiting for this action. It can only show a primary of its own resource.
-        let counts = |probe: u32| {
-            leading.former_relatives.awaited_by(transition, probe).is_none()
-                || action.to_task() == Task::Promote
-                    && resource(transition.action(probe)) == resource(action)
-        };
-        if waits_for_probes(action) && transition.probes_for(synapse).any(counts) {
-            return Some(Wait::Probes);
-        }
-        let builds_on_others =
-            matches!(action.to_task(), Task::Start | Task::Promote | Task::MigrateTo);
-        let node = self.awaited.filter(|_| builds_on_others)?;
-        Some(Wait::News { node: node.to_owned() })
-    }
-
-    /// Waits while an instance of the action's service may run where the plan does not expect it.
-    fn wait_for_instances(&self, synapse: u32) -> Option<Wait> {
-        let transition = self.limits.transition;
-        if transition.forgets_too_early(synapse) {
-            return Some(Wait::Stop);
-        }
-        let action = transition.action(synapse);
-        let (obstacle, resource) =
-            (self.cluster.obstacle_to(action)?, resource(action)?.to_owned());
-        Some(match obstacle {
-            Obstacle::Rival(node) => Wait::Unseen { node: node.to_owned(), resource },
-            Obstacle::Migration(node) => Wait::Migration { node: node.to_owned(), resource },
-        })
-    }
-
-    /// Waits for a node that has to rename a service, is to leave, or is the target of a migration.
-    fn wait_for_nodes(&self, action: &GraphAction, leading: &Leading) -> Option<Wait> {
-        let cluster = self.cluster;
-        let executor = assignment::executor_of(action);
-        if let Some(node) = executor.filter(|it| cluster.nodes.has_open_rename(it))
-            && action.kind == GraphActionKind::Resource
-        {
-            return Some(Wait::Rename { node: node.to_owned() });
-        }
-        if let Some(node) =
-            cluster.unclear_leaver(action).or_else(|| cluster.leaver_with_connection(action))
-        {
-            return Some(Wait::NodeIsBusy { node: node.to_owned() });
-        }
-        // The engine does not order this after the start of that connection. Without one, no plan would fence the target.
-        if let Some(node) = migration_target(action)
-            .filter(|it| cluster.is_remote(it) && cluster.connection(it).is_none())
-        {
-            return Some(Wait::Arrival { node: node.to_owned() });
-        }
+    /// Waits until the target of a migration has recorded it.
+    fn wait_for_receiver(&self, action: &GraphAction, leading: &Leading) -> Option<Wait> {
         let node = leading.unaware_target(action, self.peers)?;
         Some(Wait::Target { node: node.to_owned() })
     }

@@ -64,7 +64,7 @@ pub(super) struct Bounds {
 }
 
 /// The resource actions under way on each node.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Jobs(BTreeMap<String, Count>);
 
 #[derive(Clone, Copy, Debug, Default)]

@@ -21,6 +21,7 @@
 //! If a stop fails, or not everything is done in time, resources may still be running here, and the
 //! node has to fence itself. With the policy `fence`, it also does so after its stops.
 
+pub(super) mod foresight;
 mod inquiry;
 mod partition;
 mod plan;

@@ -17,7 +17,6 @@ use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
 use crate::cluster::plans::policy::guarded;
 use crate::cluster::plans::prospects::{Course, Instance, Prospects};
 use crate::cluster::sandbox::Sandbox;
-use crate::cluster::status;
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.
 pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
@@ -35,8 +34,7 @@ pub(super) fn comes_to_rest(cib: &Document, now: Timestamp) -> bool {
     })
 }
 
-/// The nodes on which the next plan gives one of these primitives at least this role. Like the cluster, it avoids
-/// half-broken nodes.
+/// The nodes on which the next plan gives one of these primitives at least this role.
 pub fn next_nodes(
     cib: &Document,
     primitives: &BTreeSet<&str>,
@@ -44,11 +42,11 @@ pub fn next_nodes(
     now: Timestamp,
 ) -> BTreeSet<String> {
     let found = guarded(|| {
-        let members = status::members(cib).map(|node| (node, true));
-        let mut sandbox = Sandbox::new(cib.clone(), members, 1, Arc::new(Engine));
-        let input = sandbox.next_input(now);
-        let cluster = Cluster::read(input, now).ok()?;
-        let (state, draft) = (&cluster.state, cluster.decide(input, now).transition.draft);
+        let state = Cluster::read(cib, now).ok()?.state;
+        let input =
+            Sandbox::new(cib.clone(), &state, now, 1, Arc::new(Engine)).into_next_input()?;
+        let cluster = Cluster::read(&input, now).ok()?;
+        let (state, draft) = (&cluster.state, cluster.decide(&input, now).transition.draft);
         let chosen = state.resources.enumerate().filter(|(id, resource)| {
             primitives.contains(resource.config_id.as_str())
                 && draft.resource[*id].next_role >= least

@@ -1,18 +1,19 @@
 //! Makes a cluster sick or busy before an operation.
 
+use lockstep_model::cluster::life::Phase;
 use lockstep_model::cluster::{Cluster, status};
 
 use super::reading::{Places, shown_places};
 use super::{cluster, operator, settle, wait_for};
 use crate::Finding;
-use crate::world::{World, note};
+use crate::world::{Event, World, note};
 
 /// Upper bound on the time for which a plan runs before the operation, in microseconds.
 const MAX_DELAY_US: u64 = 600_000;
 /// A time that no run reaches.
 const FOR_GOOD_US: u64 = u64::MAX / 2;
 
-/// Whether a plan is under way, or a machine is lost.
+/// Whether a plan is under way, or a machine is lost or shut out.
 pub(super) fn has_any(world: &World) -> bool {
     world.broken_plug.is_some() || cluster(world).is_some_and(is_busy)
 }
@@ -27,6 +28,7 @@ pub(super) fn cause_one(world: &mut World) -> Result<(), Finding> {
         1..5 => begin_operation(world),
         5..7 => crash_service(world)?,
         7 => return fail_start(world),
+        _ if world.configuration.fences_storage => return refuse_unfencing(world),
         _ => lose_machine(world)?,
     }
     let until = world.now + 20_000 + world.random.below(MAX_DELAY_US);
@@ -92,4 +94,21 @@ fn lose_machine(world: &mut World) -> Result<(), Finding> {
         is_member(it) == Some(false) && (it.broken_plug.is_none() || has_failed(it))
     })?;
     Ok(())
+}
+
+/// Restarts one machine after its fencing, and lets all its unfencings fail.
+fn refuse_unfencing(world: &mut World) -> Result<(), Finding> {
+    let node = world.some_node();
+    let machine = world.machine_of(&node).filter(|_| world.broken_plug.is_none());
+    let Some(machine) = machine else { return Ok(()) };
+    note!(world, "{node} restarts, and cannot be unfenced");
+    world.machines[machine].unplugged_until = FOR_GOOD_US;
+    world.power_off(machine);
+    wait_for(world, |it| {
+        cluster(it).and_then(|it| it.life(&node)).is_some_and(|life| life.phase == Phase::Fenced)
+    })?;
+    (world.broken_plug, world.machines[machine].unplugged_until) = (Some(machine), 0);
+    world.after(0, Event::PowerOn(machine));
+    wait_for(world, |it| cluster(it).is_some_and(|it| it.failed_fencings().contains_key(&node)))?;
+    settle(world, &Places::new()).map(drop)
 }

@@ -9,15 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_engine::config::{Evaluation, OperationContext, operation, operation_meta};
 use lockstep_engine::time::Timestamp;
-use lockstep_engine::{Input, plan};
 use lockstep_model::cluster::base_name;
-use lockstep_model::cluster::plans::action::is_switching_off;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::Role;
+use lockstep_model::controller::{PolicyEffect, SandboxDispatch, foresee_policy};
 
 pub(super) use self::aftermath::Aftermath;
+use self::execute::Jobs;
 use super::durations::is_watched;
-use super::services::{Instance, Service, Services};
+use super::services::{Instance, Services};
 use super::timeline::Timeline;
 use super::{
     AgentFailure, Baseline, DrillError, Fault, Scenario, TimedFault, duration_text, quorum,
@@ -34,6 +34,8 @@ const REALLY_OFF: &str = "the lost machine is really off (fencing is disabled)";
 pub(super) struct Play<'b> {
     baseline: &'b Baseline,
     sandbox: Sandbox,
+    dispatch: SandboxDispatch,
+    jobs: Jobs,
     services: Services,
     timeline: Timeline,
     steps: Vec<DrillStep>,
@@ -75,7 +77,9 @@ impl<'b> Play<'b> {
     pub(super) fn new(baseline: &'b Baseline) -> Self {
         Self {
             baseline,
-            sandbox: baseline.sandbox.fork(),
+            sandbox: baseline.sandbox.clone(),
+            dispatch: SandboxDispatch::new(baseline.sandbox.cluster(), baseline.conditions.cores),
+            jobs: Jobs::new(),
             services: baseline.services.clone(),
             timeline: Timeline::default(),
             steps: Vec::new(),
@@ -243,24 +247,36 @@ impl<'b> Play<'b> {
     }
 
     fn check_quorum(&mut self) {
-        let Baseline { conditions, observed, .. } = self.baseline;
+        let conditions = &self.baseline.conditions;
         if self.no_quorum.is_none() {
             self.no_quorum =
                 quorum::why_lost(self.sandbox.cluster(), conditions, &self.gone, self.now());
         }
         if self.no_quorum.is_some() {
-            let policy = observed.config.options.no_quorum_policy;
-            quorum::apply_policy(
-                policy,
-                &conditions.voters,
-                &mut self.services,
-                self.timeline.now_ms(),
-            );
-            return;
+            return self.follow_no_quorum_policy();
         }
         for node in quorum::unheard(&self.sandbox, conditions, &self.gone) {
             self.sandbox.lose(&node);
             self.unheard.insert(node);
+        }
+    }
+
+    fn follow_no_quorum_policy(&mut self) {
+        let (cluster, voters) = (self.sandbox.cluster(), &self.baseline.conditions.voters);
+        let now_ms = self.timeline.now_ms();
+        for node in quorum::under_policy(cluster, voters, &self.gone) {
+            if !self.services.has_any_on(&node) {
+                continue;
+            }
+            match foresee_policy(cluster, &node, self.now()) {
+                PolicyEffect::Steps(steps) => {
+                    steps.iter().for_each(|step| self.services.begin(step, now_ms));
+                }
+                PolicyEffect::FenceSelf if voters.contains(&node) => {
+                    self.services.end_all_on(&node, now_ms);
+                }
+                PolicyEffect::FenceSelf => {}
+            }
         }
     }
 
@@ -286,27 +302,32 @@ impl<'b> Play<'b> {
             if self.sandbox.cluster().wanted().is_none() {
                 return Ok(());
             }
-            let now = self.now();
-            let graph = plan(&Input { cib: self.sandbox.next_input(now), now })?.graph;
-            let fencings =
-                graph.synapses.iter().map(|it| &it.action).filter(|it| is_switching_off(it));
-            self.fence_targets
-                .extend(fencings.filter_map(|it| Some(it.node.as_ref()?.name.clone())));
-            self.obstacle = None;
-            self.unfenced.clear();
-            self.sandbox.begin(graph, now);
-            self.execute();
-            // That costs a plan, which a drill only needs for a service that is still down.
-            let is_worth_it =
-                self.kind == Kind::Preview || self.services.iter().any(Service::is_down);
-            if is_worth_it && self.obstacle.is_none() {
-                self.sandbox.follow_up();
+            self.plan()?;
+            self.execute_until(Self::withholds_needlessly);
+            // A leader lets any plan overtake the one before. In a large drill, that would take hundreds of plans.
+            if self.withholds_needlessly() && self.no_quorum.is_none() {
+                self.plan()?;
+                self.execute();
             }
         }
         self.assumptions.insert(format!(
             "the cluster ends as after {MAX_PLANS} plans, although it is not at rest then"
         ));
         self.obstacle = Some(format!("the cluster has not settled after {MAX_PLANS} plans"));
+        Ok(())
+    }
+
+    fn plan(&mut self) -> Result<(), DrillError> {
+        self.sandbox.set_clock(self.now().seconds);
+        self.sandbox.plan(self.jobs.values().map(|job| job.order.key));
+        let cluster = self.sandbox.cluster();
+        if cluster.transition().is_none() {
+            let refusal = lockstep_engine::Cluster::read(cluster.cib(), self.now()).err();
+            return Err(refusal.map_or(DrillError::Engine, DrillError::Config));
+        }
+        self.fence_targets.extend(cluster.to_be_fenced().map(str::to_owned));
+        self.obstacle = None;
+        self.unfenced.clear();
         Ok(())
     }
 }

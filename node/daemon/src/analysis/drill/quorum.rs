@@ -2,16 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use lockstep_engine::config::NoQuorumPolicy;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::sandbox::Sandbox;
-use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{Cluster, status};
 use lockstep_model::controller::forecast::{SPARED, can_switch_off, spares_for_maintenance};
 use lockstep_model::controller::health::path;
 
 use super::listed;
-use super::services::Services;
 use crate::api::types::DrillConditions;
 
 /// Why there is no quorum without these machines; `None` if there is one.
@@ -88,29 +85,16 @@ pub(super) fn departed(voters: &BTreeSet<String>, [was, is]: [&Sandbox; 2]) -> B
     voters.iter().filter(|node| was.is_online(node) && !is.is_online(node)).cloned().collect()
 }
 
-/// Applies `no-quorum-policy`, which each controller does for its own node.
-pub(super) fn apply_policy(
-    policy: NoQuorumPolicy,
+/// The nodes that follow `no-quorum-policy` without these machines. Workers only do so if a controller is left to plan
+/// for them, and another one is missing without notice.
+pub(super) fn under_policy(
+    cluster: &Cluster,
     voters: &BTreeSet<String>,
-    services: &mut Services,
-    now_ms: u64,
-) {
-    let mut lowered = Vec::new();
-    for service in services.iter() {
-        for (instance, role) in
-            service.instances.iter().filter(|((node, _), _)| voters.contains(node))
-        {
-            let role = match policy {
-                NoQuorumPolicy::Ignore | NoQuorumPolicy::Freeze => continue,
-                NoQuorumPolicy::Fence => Role::Stopped,
-                _ if service.unmanaged || !service.needs_quorum => continue,
-                NoQuorumPolicy::Demote if *role == Role::Promoted => Role::Started,
-                NoQuorumPolicy::Demote | NoQuorumPolicy::Stop => Role::Stopped,
-            };
-            lowered.push((instance.clone(), role));
-        }
-    }
-    for (instance, role) in lowered {
-        services.lower(&instance, role, now_ms);
-    }
+    gone: &BTreeSet<String>,
+) -> Vec<String> {
+    let left = cluster.nodes().iter().filter(|(node, it)| it.online && !gone.contains(*node));
+    let left = left.map(|(node, _)| node).filter(|node| !cluster.runs_in_resource(node));
+    let is_cut_off = left.clone().any(|node| voters.contains(node))
+        && voters.intersection(gone).any(|node| !status::has_left_in_order(cluster.cib(), node));
+    left.filter(|node| is_cut_off || voters.contains(*node)).cloned().collect()
 }

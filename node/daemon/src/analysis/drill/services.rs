@@ -6,10 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lockstep_engine::config::{Requires, Resource, Variant};
+use lockstep_engine::config::{Resource, Variant};
+use lockstep_engine::graph::GraphAction;
 use lockstep_engine::id::NodeId;
 use lockstep_engine::state::State;
+use lockstep_engine::task::Task;
 use lockstep_engine::value::boolean;
+use lockstep_model::cluster::plans::action::is_switching_off;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{Cluster, base_name};
 
@@ -18,6 +21,15 @@ const EXPENDABLE: &str = "lockstep-expendable";
 
 /// A node, and the name of a resource in that node's history.
 pub(super) type Instance = (String, String);
+
+pub(super) fn node(action: &GraphAction) -> &str {
+    action.node.as_ref().map_or("", |node| &node.name)
+}
+
+pub(super) fn instance(action: &GraphAction) -> Instance {
+    let resource = action.primitive.as_ref().map_or("", |primitive| &primitive.id);
+    (node(action).to_owned(), resource.to_owned())
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Service {
@@ -28,7 +40,6 @@ pub(super) struct Service {
     pub(super) group: Option<String>,
     pub(super) expendable: bool,
     pub(super) unmanaged: bool,
-    pub(super) needs_quorum: bool,
     pub(super) promotable: bool,
     pub(super) instances: BTreeMap<Instance, Role>,
     /// The role in which it works.
@@ -103,7 +114,6 @@ impl Services {
                     top: around.last().unwrap_or(resource).id.clone(),
                     expendable: expendable == Some(true),
                     unmanaged: false,
-                    needs_quorum: seen.requires != Requires::Nothing,
                     promotable: resource.promotable,
                     instances: BTreeMap::new(),
                     needed: Role::Stopped,
@@ -156,6 +166,10 @@ impl Services {
 
     pub(super) fn named(&self, name: &str) -> Option<&Service> {
         self.by_name.get(name).map(|at| &self.all[*at])
+    }
+
+    pub(super) fn has_any_on(&self, node: &str) -> bool {
+        self.all.iter().flat_map(|service| service.instances.keys()).any(|(on, _)| on == node)
     }
 
     pub(super) fn role_of(&self, instance: &Instance) -> Role {
@@ -234,6 +248,16 @@ impl Services {
         {
             service.down_ms += now_ms - since_ms;
             service.back = Some((node, span));
+        }
+    }
+
+    /// Ends the roles that an action takes away. They are lost as soon as it begins.
+    pub(super) fn begin(&mut self, action: &GraphAction, now_ms: u64) {
+        match action.to_task() {
+            Task::Stop => self.lower(&instance(action), Role::Stopped, now_ms),
+            Task::Demote => self.lower(&instance(action), Role::Started, now_ms),
+            _ if is_switching_off(action) => self.end_all_on(node(action), now_ms),
+            _ => {}
         }
     }
 

@@ -5,23 +5,18 @@ use std::sync::Arc;
 
 use lockstep_engine::explain::Measure;
 use lockstep_engine::parse::Document;
-use lockstep_engine::simulate::Injections;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::attributes::{self, SHUTDOWN};
 use lockstep_model::cluster::command::{Cleanup, Command, Lifetime, TicketChange};
 use lockstep_model::cluster::sandbox::carry_out;
+use lockstep_model::cluster::status;
 use lockstep_model::edit::update::{Update, update};
 use lockstep_model::edit::{self, constrain, option};
 use lockstep_model::operation::{NodeState, Operation, Scope};
 use lockstep_model::policy::Engine;
 
-/// Returns whether the command would be accepted. What happens to machines is added to `events`.
-pub fn apply(
-    cib: &mut Document,
-    measure: &Measure,
-    now: Timestamp,
-    events: &mut Injections,
-) -> bool {
+/// Returns whether the command would be accepted.
+pub fn apply(cib: &mut Document, measure: &Measure, now: Timestamp) -> bool {
     if let Some(operation) = operation(measure) {
         return operation.begin(cib, now).is_ok();
     }
@@ -37,7 +32,8 @@ pub fn apply(
         Measure::Activate { ticket: name } => send(ticket(name, TicketChange::Standby(false))),
         Measure::Start { node } => {
             attributes::set_transient(cib, node, SHUTDOWN, None);
-            events.node_up.push(node.clone());
+            let (id, _) = status::ensure_node(cib, node);
+            status::node_joined(cib, &id, node, now.seconds, false);
             true
         }
         Measure::Update { resource, option, value } => {

@@ -178,3 +178,11 @@ fn a_colocation_with_storage_that_is_down_is_never_deleted() {
     let cib = cluster(["", ""], &resources, &(stale + &with("disk") + &with("vip")));
     assert_eq!(prove(&cib, Timestamp::utc(NOW), "web", &|| true), Proof::NothingHelps);
 }
+
+#[test]
+fn no_measure_helps_while_pacemaker_still_runs_a_node() {
+    let mut cib = cluster(["", ""], &disabled("web"), "");
+    assert_eq!(shown(&cib, "web").len(), 1);
+    lockstep_model::cluster::status::pacemaker::mark(&mut cib, &["n2".to_owned()]);
+    assert_eq!(shown(&cib, "web"), [""; 0]);
+}

@@ -5,19 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use lockstep_engine::config::Role as Shown;
-
 use super::tail::{Replay, WITH_CLAIMS, WITH_LIVES};
-use crate::cluster::claims::request_of;
 use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::fencing::self_fencing::OFF_WITHIN;
-use crate::cluster::ledger::{Ledger, Purpose, Request, Role};
 use crate::cluster::life::Phase;
 use crate::cluster::nodes::old_log::Sighting;
-use crate::cluster::status::{self, Presence, attributes, failures};
+use crate::cluster::status::{self, attributes, failures};
 use crate::cluster::{Cluster, NodeRecord};
 use crate::edit::is_true;
-use crate::orders::OrderKey;
 use crate::sbd::Announcement;
 
 const UPGRADED: &str = "the cluster was upgraded";
@@ -117,7 +112,7 @@ impl Replay {
             }
         }
         if is_reached(WITH_CLAIMS) {
-            derive_claims(cluster);
+            cluster.derive_claims();
             for node in Vec::from_iter(cluster.nodes.records.keys().cloned()) {
                 cluster.nodes.show_as_remote(&mut cluster.cib, &node);
             }
@@ -159,37 +154,4 @@ fn await_return(cluster: &mut Cluster, node: &str, departure: &Departure, watche
     if is_watched || is_in_maintenance_mode(cluster) {
         cluster.ticket_holders.retain(|_, holders| !holders.contains(node));
     }
-}
-
-/// Assumes the worst of whatever the histories leave open.
-fn derive_claims(cluster: &mut Cluster) {
-    let mut ledger = Ledger::default();
-    for (node, state) in
-        status::states(&cluster.cib).filter(|it| cluster.occupancy().may_run_services(it.0))
-    {
-        let histories = status::histories(&cluster.cib, state);
-        for (service, history) in histories.filter(|(name, _)| !cluster.nodes.is_remote(name)) {
-            match cluster.cib.presence_in(history) {
-                Presence::Running(Shown::Started) => ledger.raise(service, node, Role::Active),
-                other if other.may_be_active() => ledger.raise(service, node, Role::ANY),
-                _ => false,
-            };
-        }
-    }
-    for (node, service, _) in cluster.migrations.arrivals() {
-        ledger.raise(service, node, Role::ANY);
-    }
-    // Only the results of later plans end these migrations.
-    let order = OrderKey { transition: cluster.plans.planned, action: u32::MAX };
-    for source in cluster.nodes.records.keys() {
-        for (service, node) in &cluster.migrations.unfinished_migrations(&cluster.cib, source) {
-            let purpose = Purpose::Send(source);
-            ledger.assume_sent(&Request { order, service, node, purpose, limit: 1 });
-        }
-    }
-    if let Some(plan) = &cluster.plans.transition {
-        let requests = plan.ready().filter_map(|synapse| request_of(plan, synapse));
-        requests.for_each(|request| ledger.assume_sent(&request));
-    }
-    cluster.claims.ledger = ledger;
 }

@@ -74,13 +74,8 @@ pub struct Transition {
 }
 
 impl Transition {
-    /// A transition without any progress.
-    pub fn new(number: u64, index: u64, now: Timestamp, graph: Graph, digest: Digest) -> Self {
-        Self::of_plan(number, index, now, Planned { graph, digest }, None, Vec::new())
-    }
-
-    /// The same, with what is left of earlier plans. The plan's input tells which services are related, and which have
-    /// failed, so that their recovery comes first.
+    /// A transition without any progress, with what is left of earlier plans. The plan's input tells which services are
+    /// related, and which have failed, so that their recovery comes first.
     pub(in crate::cluster) fn of_plan(
         number: u64,
         index: u64,

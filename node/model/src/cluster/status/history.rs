@@ -66,7 +66,7 @@ impl<'c> Entry<'c> {
 
     /// The result code that the plan expected.
     pub(in crate::cluster) fn expected_code(self) -> i32 {
-        self.key().map_or(0, |key| key.expected)
+        TransitionKey::expected_in(self.text("transition-key")).unwrap_or(0)
     }
 
     /// Its position in the sequence of a node's operations.

@@ -25,6 +25,11 @@ impl<'c> TransitionKey<'c> {
             cluster: parts.next()?,
         })
     }
+
+    /// The expected result code alone. A simulation writes -1 for the plan, so its keys do not parse.
+    pub(super) fn expected_in(text: &str) -> Option<i32> {
+        text.split(':').nth(2)?.parse().ok()
+    }
 }
 
 impl std::fmt::Display for TransitionKey<'_> {
@@ -45,6 +50,7 @@ mod tests {
         let order = OrderKey { transition: 12, action: 7 };
         assert_eq!((key.order, key.expected), (order, 0));
         assert_eq!(key.to_string(), text);
+        assert_eq!(TransitionKey::expected_in("2:-1:7:c"), Some(7));
         for wrong in ["", "7", "7:12:0", "a:12:0:c", "7:-1:0:c"] {
             assert_eq!(TransitionKey::parse(wrong), None, "{wrong}");
         }

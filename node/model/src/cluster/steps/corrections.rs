@@ -146,7 +146,7 @@ impl Cluster {
     }
 
     /// Keeps services off the nodes that are bad for them, as far as they can do without these.
-    pub(in crate::cluster) fn avoid_sick_nodes(&mut self, now: Timestamp) {
+    fn avoid_sick_nodes(&mut self, now: Timestamp) {
         lift_bans(&mut self.cib.xml);
         let unanswered = forgive_unanswered(&mut self.cib);
         let emptied = lift_restrictions(&mut self.cib);

@@ -44,20 +44,10 @@ impl Cluster {
     /// Asks for another plan if the completed one has left work, and that work has an end.
     fn follow_up(&mut self) {
         // Real agents may not do what the look ahead assumes.
-        if self
-            .plans
-            .history
-            .records()
-            .rev()
-            .take(FOLLOW_UPS)
-            .any(|plan| plan.head.reason != REASON)
-        {
-            self.follow_up_once_more();
+        let mut latest = self.plans.history.records().rev().take(FOLLOW_UPS);
+        if latest.all(|plan| plan.head.reason == REASON) {
+            return;
         }
-    }
-
-    /// The same, however many follow-ups there have been.
-    pub(in crate::cluster) fn follow_up_once_more(&mut self) {
         let completed = self.plans.transition.as_ref().filter(|_| self.plans.wanted.is_none());
         let Some(done) = completed.filter(|it| self.may_leave_work(&it.graph)) else { return };
         let Ok(next) = self.cib.plan(self.plans.planned + 1, done.now) else {

@@ -1,110 +1,115 @@
-//! Carries out one plan in virtual time, within the limits for concurrent actions.
+//! Stands in for the executors: carries out the orders of one plan in virtual time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::task::Task;
 use lockstep_model::checks::Verdict;
-use lockstep_model::cluster::fencing::self_fencing::is_switching_off;
 use lockstep_model::cluster::nodes::unsteady::disk_mark;
 use lockstep_model::cluster::plans::action::{
-    expected_code, interval_ms, is_on_connection, is_probe, meta, resource,
+    expected_code, interval_ms, is_on_connection, is_probe, is_switching_off, meta, resource,
 };
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{base_name, status};
+use lockstep_model::controller::SandboxOrder;
 use lockstep_model::controller::forecast::{FenceMethod, fence_method};
 use lockstep_model::orders::{Outcome, ResultCode, Status};
 
 use super::{Kind, Play};
-use crate::analysis::drill::services::Instance;
+use crate::analysis::drill::services::{instance, node};
 use crate::analysis::drill::{AgentFailure, Fault};
 use crate::api::types::{DrillStep, OutagePhase};
 
-/// An action under way.
-struct Job {
-    action: GraphAction,
+/// An order under way.
+pub(super) struct Job {
+    pub(super) order: SandboxOrder,
     span: usize,
     failure: Option<AgentFailure>,
 }
 
-/// The actions of a plan that have begun.
-#[derive(Default)]
-struct Jobs {
-    /// Those under way, by their end and their synapse.
-    running: BTreeMap<(u64, u32), Job>,
-    begun: BTreeSet<u32>,
-    /// Number of agents that run on each node.
-    agents: BTreeMap<String, usize>,
-}
+/// The jobs by their ends, their plans and their synapses.
+pub(super) type Jobs = BTreeMap<(u64, u64, u32), Job>;
 
 impl Play<'_> {
     /// Carries out the plan in force, until nothing more can begin.
     pub(super) fn execute(&mut self) {
-        let limit =
-            |name| status::option(self.baseline.cib(), name)?.parse().ok().filter(|most| *most > 0);
-        let in_cluster = limit("batch-limit").unwrap_or(usize::MAX);
-        let on_node = limit("node-action-limit")
-            .unwrap_or(2 * self.baseline.conditions.cores.max(1) as usize);
-        let mut jobs = Jobs::default();
+        self.execute_until(|_| false);
+    }
+
+    /// The same, but returns with jobs under way as soon as a condition holds.
+    pub(super) fn execute_until(&mut self, holds: fn(&Self) -> bool) {
         while self.no_quorum.is_none() {
-            while jobs.running.len() < in_cluster
-                && let Some((synapse, action)) = self.next_action(&jobs, on_node)
-            {
-                jobs.begun.insert(synapse);
-                if let Some(job) = self.begin(action) {
-                    *jobs.agents.entry(node(&job.action).to_owned()).or_default() +=
-                        agents(&job.action);
-                    jobs.running.insert((self.timeline.ends_ms(job.span), synapse), job);
-                }
+            while let Some(order) = self.dispatch.give_next(self.sandbox.cluster()) {
+                self.begin(order);
             }
-            let Some(((_, synapse), job)) = jobs.running.pop_first() else {
+            if holds(self) {
+                return;
+            }
+            let Some((_, job)) = self.jobs.pop_first() else {
+                let wait = self.dispatch.wait().map(ToString::to_string);
+                self.obstacle = self.obstacle.take().or(wait);
                 return;
             };
-            *jobs.agents.entry(node(&job.action).to_owned()).or_default() -= agents(&job.action);
-            self.end(synapse, job);
+            self.end(job);
         }
     }
 
-    /// The first action that is due and has room.
-    fn next_action(&self, jobs: &Jobs, on_node: usize) -> Option<(u32, GraphAction)> {
-        let transition = self.sandbox.cluster().transition()?;
-        let has_room = |node: &str| jobs.agents.get(node).is_none_or(|count| *count < on_node);
-        let mut candidates = transition.candidates();
-        let synapse = std::iter::from_fn(|| candidates.next_with_room(has_room))
-            .find(|one| !jobs.begun.contains(one))?;
-        Some((synapse, transition.action(synapse).clone()))
+    /// Whether the plan withholds actions for probes that have ended, as those of an inquiry.
+    pub(super) fn withholds_needlessly(&self) -> bool {
+        let cluster = self.sandbox.cluster();
+        cluster.wanted().is_some()
+            && cluster
+                .transition()
+                .is_some_and(|it| it.aborted.is_none() && !it.withheld().is_empty())
+            && !self.jobs.values().any(|job| is_probe(&job.order.action))
     }
 
-    /// Begins an action; `None` if it can never end.
-    fn begin(&mut self, action: GraphAction) -> Option<Job> {
+    fn begin(&mut self, order: SandboxOrder) {
+        let action = &order.action;
         let (phase, failure) = if action.to_task() == Task::Fence {
-            match self.fence_method(&action) {
-                Ok(method) => (self.baseline.conditions.fencing(node(&action), method), None),
-                Err(why) => {
-                    self.assumptions.insert(format!("{} is not fenced: {why}", node(&action)));
-                    self.obstacle = Some(why);
-                    self.unfenced
-                        .extend(is_switching_off(&action).then(|| node(&action).to_owned()));
-                    return None;
-                }
+            match self.fence_method(action) {
+                Ok(method) => (self.baseline.conditions.fencing(node(action), method), None),
+                Err(why) => return self.fail_fencing(&order, why),
             }
         } else {
-            self.call_agent(&action)
+            self.call_agent(action)
         };
-        let now_ms = self.timeline.now_ms();
-        match action.to_task() {
-            Task::Stop => self.services.lower(&instance(&action), Role::Stopped, now_ms),
-            Task::Demote => self.services.lower(&instance(&action), Role::Started, now_ms),
-            _ if is_switching_off(&action) => self.services.end_all_on(node(&action), now_ms),
-            _ => {}
+        self.services.begin(action, self.timeline.now_ms());
+        let span = self.timeline.begin(phase);
+        let place = (self.timeline.ends_ms(span), order.key.transition, order.synapse);
+        self.jobs.insert(place, Job { order, span, failure });
+    }
+
+    /// The first failure is reported, because later plans may go on without the node, or count on its watchdog. Further
+    /// attempts would change nothing, so they never end.
+    fn fail_fencing(&mut self, order: &SandboxOrder, why: String) {
+        let target = node(&order.action);
+        self.dispatch.end(order);
+        if !self.sandbox.cluster().failed_fencings().contains_key(target) {
+            self.sandbox.give_up(order.key, &why);
+            if self.sandbox.cluster().wanted().is_some() {
+                return;
+            }
         }
-        Some(Job { span: self.timeline.begin(phase), action, failure })
+        if is_switching_off(&order.action) {
+            self.assumptions.insert(format!("{target} is not fenced: {why}"));
+            self.unfenced.insert(target.to_owned());
+        } else {
+            self.assumptions.insert(format!("{target} is not unfenced: {why}"));
+            let plan = self.sandbox.cluster().transition();
+            // The engine has not seen the node, so no action waits for it.
+            if plan.is_some_and(|plan| order.synapse as usize >= plan.planned_count()) {
+                return;
+            }
+        }
+        self.obstacle = Some(why);
     }
 
     fn fence_method(&self, action: &GraphAction) -> Result<FenceMethod, String> {
         match self.baseline.conditions.failed_fencings.get(node(action)) {
             Some(why) if self.kind == Kind::Preview => {
-                Err(format!("its fencing keeps failing ({why})"))
+                let what = if is_switching_off(action) { "fencing" } else { "unfencing" };
+                Err(format!("its {what} keeps failing ({why})"))
             }
             _ => fence_method(action, self.sandbox.cluster()),
         }
@@ -195,7 +200,9 @@ impl Play<'_> {
         Some(failure)
     }
 
-    fn end(&mut self, synapse: u32, Job { action, span, failure }: Job) {
+    fn end(&mut self, Job { order, span, failure }: Job) {
+        self.dispatch.end(&order);
+        let SandboxOrder { key, action, .. } = order;
         self.timeline.end(span);
         let now_ms = self.timeline.now_ms();
         let success = Outcome::new(self.code_of(&action), Status::Done, "");
@@ -203,7 +210,7 @@ impl Play<'_> {
         if self.kind == Kind::Preview && failure.is_none() {
             self.update_score(action.to_task(), &instance(&action));
         }
-        self.sandbox.end(synapse, failure.map_or(success, AgentFailure::outcome));
+        self.sandbox.end(key, &action, failure.map_or(success, AgentFailure::outcome));
         if is_switching_off(&action) {
             self.fenced.insert(node(&action).to_owned());
         }
@@ -230,19 +237,4 @@ impl Play<'_> {
             });
         }
     }
-}
-
-fn node(action: &GraphAction) -> &str {
-    action.node.as_ref().map_or("", |node| &node.name)
-}
-
-fn instance(action: &GraphAction) -> Instance {
-    let resource = action.primitive.as_ref().map_or("", |primitive| &primitive.id);
-    (node(action).to_owned(), resource.to_owned())
-}
-
-/// Number of agents that an action runs on its node. Probes do not count: if they took turns, those that find a service
-/// would cause one plan after the other.
-fn agents(action: &GraphAction) -> usize {
-    usize::from(action.kind == GraphActionKind::Resource && !is_probe(action))
 }

@@ -2,9 +2,9 @@
 
 use lockstep_engine::parse::Limits;
 use lockstep_model::cluster::attributes;
-use lockstep_model::cluster::command::Cleanup;
+use lockstep_model::cluster::command::{Cleanup, Lifetime};
 use lockstep_model::cluster::fencing::records::FencingRecord;
-use lockstep_model::operation::{Operation, Relocation};
+use lockstep_model::operation::{NodeState, Operation, Relocation};
 
 use super::*;
 use crate::analysis::assessment::{Assessment, Drilled, Knowledge};
@@ -46,6 +46,15 @@ fn lose(cib: &Document, node: &str) -> Document {
     let mut baseline = Baseline::unsettled(cib.clone(), NOW, DrillConditions::default()).unwrap();
     baseline.sandbox.lose(node);
     baseline.cib().clone()
+}
+
+/// Adds XML to the element with this id or name.
+fn add(cib: &Document, id: &str, xml: &str) -> Document {
+    let (mut cib, part) =
+        (cib.clone(), Document::parse(xml.as_bytes(), &Limits::default()).unwrap());
+    let owner = cib.descendants(cib.root()).find(|e| cib.id(*e) == Some(id) || cib.name(*e) == id);
+    cib.copy_from(&part, part.root(), owner.unwrap());
+    cib
 }
 
 fn unfenced(node: &str) -> DrillConditions {
@@ -91,6 +100,42 @@ fn a_service_that_is_moved_stays_down_until_a_lost_machine_is_fenced() {
     let (cib, conditions) = (lose(&settled(""), "n3"), unfenced("n3"));
     let told = of(&move_to("web", "n1"), &cib, &conditions);
     assert_eq!(told, ["group web: stops on n2 (stays down until n3 is fenced)"]);
+}
+
+#[test]
+fn a_node_that_cannot_be_unfenced_holds_up_no_start() {
+    let device = "<meta_attributes id='u'><nvpair id='u1' name='provides' value='unfencing'/></meta_attributes>";
+    let cib =
+        add(&settled("<rsc_location id='l4' rsc='web' node='n3' score='5'/>"), "power", device);
+    let mut baseline = Baseline::new(cib, NOW, DrillConditions::default()).unwrap();
+    baseline.sandbox.confirm_down("n3");
+    let mut baseline =
+        Baseline::new(baseline.cib().clone(), NOW, DrillConditions::default()).unwrap();
+    baseline.sandbox.boot("n3");
+
+    let state = NodeState::Standby(Lifetime::Permanent);
+    let standby = Operation::Switch { nodes: vec!["n1".into()], state };
+    let told = of(&standby, baseline.cib(), &unfenced("n3"));
+    assert!(told.contains(&"cache: restarts, n1 → n2 (away)".into()), "{told:?}");
+    assert!(!told.iter().any(|line| line.contains("web") || line.contains("n3")), "{told:?}");
+}
+
+#[test]
+fn nothing_stops_while_pacemaker_still_runs_a_node() {
+    let mut cib = settled("");
+    status::pacemaker::mark(&mut cib, &["n3".to_owned()]);
+    assert_eq!(of(&Operation::Stop("cache".into()), &cib, &DrillConditions::default()), [""; 0]);
+}
+
+#[test]
+fn a_service_that_no_probe_may_look_for_stays_after_a_refresh() {
+    let mut cib = settled("");
+    edit::option::set(&mut cib, "enable-startup-probes", "false");
+    edit::defaults::set(&mut cib, "resource-stickiness", "100");
+    edit::constrain::locate(&mut cib, "cache", "n2", "10");
+    let resource = Some("cache".to_owned());
+    let refresh = Operation::CleanUp(Cleanup { resource, everything: true, ..Cleanup::default() });
+    assert_eq!(of(&refresh, &cib, &DrillConditions::default()), [""; 0]);
 }
 
 #[test]
@@ -253,16 +298,6 @@ fn a_restart_that_maintenance_only_puts_off_is_named() {
         format!(
             "<{set} id='x-{name}'><nvpair id='y-{name}' name='{name}' value='{value}'/></{set}>"
         )
-    };
-    let add = |cib: &Document, id: &str, xml: &str| {
-        let (mut cib, part) =
-            (cib.clone(), Document::parse(xml.as_bytes(), &Limits::default()).unwrap());
-        let owner = cib
-            .descendants(cib.root())
-            .find(|e| cib.id(*e) == Some(id) || cib.name(*e) == id)
-            .unwrap();
-        cib.copy_from(&part, part.root(), owner);
-        cib
     };
     for (id, mode) in [
         ("crm_config", pair("cluster_property_set", "maintenance-mode", "true")),
