@@ -6,6 +6,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::{Cluster, status};
 use lockstep_model::controller::forecast::{SPARED, can_switch_off, spares_for_maintenance};
+use lockstep_model::controller::halves::needs_no_fencing;
 use lockstep_model::controller::health::path;
 
 use super::listed;
@@ -35,7 +36,7 @@ pub(super) fn why_lost(
     }
     // The others do not fence machines that have left in order. One of a pair gives its vote back instead.
     let have_left = missing.iter().all(|node| status::has_left_in_order(cluster.cib(), node));
-    if have_left && voters.len() == 2 {
+    if have_left && voters.len() == 2 || needs_no_fencing(cluster.cib(), voters.len()) {
         return None;
     }
     if have_left || left.len() < missing.len() {
