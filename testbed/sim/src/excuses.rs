@@ -24,6 +24,7 @@ pub enum Excuse {
     FailedStopCleaned,
     CopyLooksLikeBoot,
     PredecessorConfirmed,
+    OldJournalRebooted,
     CopyVouchedFor,
     JoinRepeated,
     UnguardedConfirmed,
