@@ -49,8 +49,10 @@ async fn splits(story: &mut Story, winner: usize, round: usize) -> Told {
     story.operator(winner, &["resource", "wait"]).await?;
     let configuration = story.operator(loser, &["config", "show"]).await?;
     ensure(!configuration.contains(&lost), format!("{lost} is still configured"))?;
-    let advised = format!("$({LOCKSTEP} status | grep -o 'config diff .*xml' | tail -n 1)");
+    let advised = format!("$({LOCKSTEP} status | grep -o 'config diff .*xml')");
     shows(story, loser, &advised, &lost).await?;
+    story.inside(loser, &["sh", "-c", "rm /var/lib/lockstep/discarded-cib-*.xml"]).await?;
+    shows(story, winner, "status | grep -c discarded", "^0").await?;
     database(story).map(drop)
 }
 
