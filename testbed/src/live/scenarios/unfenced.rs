@@ -4,7 +4,7 @@
 //! forbid all that, so the story asks the hosts' commands and the witness.
 
 use super::cib::DATABASE;
-use super::everyday::{nobody_fenced, runs_on, started};
+use super::everyday::{is_fencing, runs_on, started};
 use super::story::{LOCKSTEP, SETTLES_WITHIN, Story, Told, ensure};
 use super::two_nodes::{both_vote, cut, other};
 use crate::live::hosts::host::Off;
@@ -22,7 +22,8 @@ pub(super) async fn dies_and_splits(story: &mut Story) -> Told {
     for (round, winner) in [first, other(first)].into_iter().enumerate() {
         splits(story, winner, round).await?;
     }
-    nobody_fenced(story, before)
+    let fencing = story.machines.witness.read()?.into_iter().find(is_fencing);
+    ensure(fencing.is_none(), format!("a host was fenced: {fencing:?}"))
 }
 
 /// Both hosts go on alone, and get changes. In the second round, the loser also boots meanwhile.
