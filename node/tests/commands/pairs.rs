@@ -40,8 +40,19 @@ fn a_fence_handler_waits_for_the_take_over() {
 }
 
 #[test]
-fn a_confirmation_lets_the_survivor_continue() {
+fn without_fencing_the_survivor_continues_by_itself() {
     let mut cluster = TestCluster::new(&PAIR, &[], &dummy("db", ""));
+    cluster.ok("lockstep constraint location db n2 --wait");
+    cluster.local.power_off("n2").unwrap();
+    cluster.until("lockstep resource list | grep 'db .* n1'");
+    assert_eq!(cluster.ok("crm_node --quorum"), "1\n");
+    assert!(cluster.runs("db", "n1"));
+}
+
+#[test]
+fn a_confirmation_lets_the_survivor_continue() {
+    let only_n1 = power(r#"<nvpair id="power-list" name="pcmk_host_list" value="n1"/>"#);
+    let mut cluster = TestCluster::new(&PAIR, &[], &(only_n1 + &dummy("db", "")));
     cluster.ok("lockstep constraint location db n2 --wait");
     cluster.local.power_off("n2").unwrap();
     cluster.until("lockstep status | grep 'lockstep node confirm-down n2'");

@@ -166,7 +166,9 @@ pub(crate) const COROSYNC: &[Group] = &[
     group(
         "quorum",
         "two_node",
-        Harmless("one of two nodes always continues once it has fenced the other"),
+        Harmless(
+            "one of two nodes always continues, after fencing the other unless that is disabled",
+        ),
     ),
     group("quorum", "votes", Unsupported("each node has one vote", Values(&["1"]))),
     group(

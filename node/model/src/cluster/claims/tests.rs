@@ -121,7 +121,7 @@ fn a_migration_that_only_its_target_remembers_is_probed_as_it_was_sent() {
 fn a_journal_that_has_gone_back_gets_its_whole_node_probed_and_nothing_stopped() {
     let mut sim = running_on_n3("");
     sim.kill_executor(2);
-    sim.restore_journal(2, 0);
+    sim.restore_journal(2, 1);
     sim.forget_operations();
     sim.revive(2);
     sim.run(3_000);

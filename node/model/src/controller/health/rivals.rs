@@ -117,8 +117,9 @@ mod tests {
     }
 
     fn take_over(sim: &mut Sim) {
-        let since = Some(sim.controller(0).cluster().index());
-        sim.deliver(0, Input::Apart { since });
+        let index = sim.controller(0).cluster().index();
+        sim.deliver(0, Input::Members { index, voters: [1].into() });
+        sim.deliver(0, Input::Apart { since: Some(index) });
         sim.run(200);
     }
 
