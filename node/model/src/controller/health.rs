@@ -165,8 +165,6 @@ pub(super) struct Observations {
     told_ms: Option<u64>,
     alert_until_ms: u64,
     apart: Option<Apart>,
-    /// The term in which this controller has last ceased to be apart.
-    reunited_in: Option<u64>,
 }
 
 /// The periods in which a node's controller or executor was not heard. A restart of either erases them.

@@ -348,7 +348,7 @@ impl Controller {
         message: FromExecutor,
         out: &mut Vec<Effect>,
     ) {
-        let has_reunited = self.has_reunited();
+        let has_won = self.has_won();
         let peer = self.nodes_by_connection.get(&connection).and_then(|node| self.peers.get(node));
         let (Some(leading), Some(peer)) = (&mut self.leading, peer) else {
             return;
@@ -371,7 +371,7 @@ impl Controller {
             FromExecutor::Standing { term, .. } if term > self.term => {
                 following.has_later_term = true;
                 following.request_reports_again(now.monotonic_ms);
-                out.extend(has_reunited.then_some(Effect::SkipTerm { term, node }));
+                out.extend(has_won.then_some(Effect::SkipTerm { term, node }));
             }
             // The answer is for an earlier term of this controller, and lacks the orders that were sent in that term
             // afterwards.

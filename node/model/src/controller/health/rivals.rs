@@ -52,16 +52,16 @@ impl Controller {
     pub(in crate::controller) fn set_apart(&mut self, since: Option<u64>, now: Moment) {
         let is_own = self.cluster.versions().is_voter(self.settings.id);
         let apart = |index| Apart { index, since_ms: now.monotonic_ms, has_led: false };
-        let seen = &mut self.observations;
-        if seen.apart.is_some() && since.is_none() {
-            seen.reunited_in = Some(self.term);
-        }
-        seen.apart = since.filter(|_| is_own).map(apart);
+        self.observations.apart = since.filter(|_| is_own).map(apart);
     }
 
-    /// Whether the other controller has returned to this leader, so that a later term can only be of a log that is gone.
-    pub(in crate::controller) fn has_reunited(&self) -> bool {
-        self.observations.reunited_in == Some(self.term)
+    /// Whether this controller is apart, and the other one follows it. A later term is then of a log that is gone.
+    pub(in crate::controller) fn has_won(&self) -> bool {
+        let seen = &self.observations;
+        seen.apart.as_ref().is_some_and(|apart| {
+            let mut later = seen.others.values().filter(|(_, at_ms)| *at_ms > apart.since_ms);
+            later.any(|(report, _)| !report.leads && report.reign.is_none())
+        })
     }
 
     /// What this controller has to report now.
@@ -146,6 +146,17 @@ mod tests {
             let defeat = wins.then(|| Defeat { winner: other.into(), has_changes: false });
             assert_eq!(hear(&mut sim, other, reign), defeat, "{other} {ahead}");
         }
+    }
+
+    #[test]
+    fn a_controller_has_won_once_its_rival_has_no_log_of_its_own() {
+        let mut sim = alone();
+        take_over(&mut sim);
+        let reign = rival(&sim, -1);
+        hear(&mut sim, "n2", reign);
+        assert!(!sim.controller(0).has_won());
+        sim.deliver(0, Input::Health(Box::new(Health { node: "n2".into(), ..Health::default() })));
+        assert!(sim.controller(0).has_won());
     }
 
     #[test]
