@@ -307,12 +307,6 @@ const EXCEPTIONS: &[(&str, Reason, &str, &str)] = &[
         "Excuse::PredecessorConfirmed",
     ),
     (
-        "An operator reboots a fenced machine that has not booted, if its journal lacks reports. `status` asks for that.",
-        Limit,
-        "check/settled.rs",
-        "Excuse::OldJournalRebooted",
-    ),
-    (
         "A witness does not lead, so a broken path between the two nodes beside it may get one fenced.",
         Limit,
         "aftermath/half_broken.rs",

@@ -24,7 +24,6 @@ pub enum Excuse {
     FailedStopCleaned,
     CopyLooksLikeBoot,
     PredecessorConfirmed,
-    OldJournalRebooted,
     CopyVouchedFor,
     JoinRepeated,
     UnguardedConfirmed,

@@ -4,7 +4,7 @@ pub mod cure_policy;
 pub(super) mod failing;
 mod guests;
 pub mod hidden_attributes;
-mod journals;
+pub(super) mod journals;
 pub(super) mod locks;
 pub(super) mod old_log;
 pub mod prerequisites;
@@ -23,6 +23,7 @@ use bincode::{Decode, Encode};
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::value::boolean;
 
+use self::journals::LatestServices;
 use self::old_log::LogAge;
 use self::removal::Removal;
 use self::renames::Renames;
@@ -59,6 +60,7 @@ pub(crate) struct Nodes {
     pub(super) records: BTreeMap<String, NodeRecord>,
     /// The life of each node that has a record.
     pub(super) lives: BTreeMap<String, Life>,
+    pub(super) latest_services: LatestServices,
     pub(super) log_age: LogAge,
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,
@@ -143,6 +145,9 @@ impl Nodes {
         // Reports of one journal are numbered across restarts of its executor.
         let known = self.records.get(node).filter(|known| known.journal == tenant.journal);
         let applied = known.map_or(acknowledged, |known| known.applied);
+        if known.is_none() {
+            self.latest_services.insert(node.to_owned(), acknowledged);
+        }
         let (journal, incarnation) = (tenant.journal, tenant.process);
         let record = NodeRecord { id, journal, incarnation, applied, online: true };
         self.records.insert(node.to_owned(), record);

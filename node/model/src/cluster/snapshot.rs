@@ -32,6 +32,7 @@ use super::migrations::Migrations;
 use super::migrations::arrivals::Arrivals;
 use super::migrations::inquiries::Inquiries;
 use super::migrations::senders::Senders;
+use super::nodes::journals::LatestServices;
 use super::nodes::old_log::LogAge;
 use super::nodes::removal::Removal;
 use super::nodes::renames::Renames;
@@ -81,6 +82,7 @@ pub(super) struct Saved {
 
     pub(super) records: BTreeMap<String, NodeRecord>,
     pub(super) lives: BTreeMap<String, Life>,
+    pub(super) latest_services: LatestServices,
     pub(super) log_age: LogAge,
     pub(super) removals: BTreeMap<String, Removal>,
     pub(super) renames: Renames,
@@ -248,7 +250,8 @@ impl Cluster {
             inputs: _,
             new_input: _,
         } = plans;
-        let Nodes { records, lives, log_age, removals, renames, remote, machines } = nodes;
+        let Nodes { records, lives, latest_services, log_age, removals, renames, remote, machines } =
+            nodes;
         let Migrations { arrivals, strays, senders, inquiries } = migrations;
         let Fencing { failures, history: fencings, loops, request_results } = fencing;
         let Claims { ledger, backlog: _ } = claims;
@@ -271,6 +274,7 @@ impl Cluster {
             orders: orders.clone(),
             records: records.clone(),
             lives: lives.clone(),
+            latest_services: latest_services.clone(),
             log_age: log_age.clone(),
             removals: removals.clone(),
             renames: renames.clone(),
@@ -336,6 +340,7 @@ impl Cluster {
             nodes: Nodes {
                 records: saved.records,
                 lives: saved.lives,
+                latest_services: saved.latest_services,
                 log_age: saved.log_age,
                 removals: saved.removals,
                 renames: saved.renames,

@@ -20,8 +20,6 @@ use super::super::excuses::Excuse;
 use super::super::runbooks::Unit;
 use super::super::world::{Event, MachineId, Phase, ServiceRole, World, note};
 
-/// Time that a reboot by an operator takes, in microseconds.
-const BOOT_US: u64 = 5_000_000;
 /// Number of plans within which a configuration that has no rest must come back to an earlier
 /// state.
 const ROUNDS: usize = 8;
@@ -64,7 +62,6 @@ impl World {
                 self.end_late_maintenance();
                 self.clean_up_failed_stops();
                 self.confirm_predecessors();
-                self.reboot_old_journal();
                 self.vouch_for_copies();
                 self.repeat_failed_join();
                 if self.unsettled().is_some() {
@@ -85,19 +82,6 @@ impl World {
                     }
                 }
             }
-        }
-    }
-
-    fn reboot_old_journal(&mut self) {
-        let leader = self.leader().and_then(|leader| self.machines[leader].controller.as_ref());
-        let excluded = leader.into_iter().flat_map(|leader| leader.core.exclusions());
-        let mut old = excluded.filter(|(_, why)| *why == Exclusion::OldJournal);
-        let found = old.find_map(|(node, _)| self.machine_of(&node));
-        if let Some(machine) = found.filter(|at| self.machines[*at].on) {
-            self.checks.excuses.count(Excuse::OldJournalRebooted);
-            note!(self, "OPERATOR: reboots n{}", machine + 1);
-            self.power_off(machine);
-            self.after(BOOT_US, Event::PowerOn(machine));
         }
     }
 

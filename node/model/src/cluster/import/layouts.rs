@@ -21,6 +21,7 @@ use crate::cluster::life::Life;
 use crate::cluster::migrations::arrivals::Arrivals;
 use crate::cluster::migrations::inquiries::Inquiries;
 use crate::cluster::migrations::senders::Senders;
+use crate::cluster::nodes::journals::LatestServices;
 use crate::cluster::nodes::old_log::LogAge;
 use crate::cluster::nodes::removal::Removal;
 use crate::cluster::nodes::renames::Renames;
@@ -86,7 +87,7 @@ struct Layout8 {
     rotation: Rotation,
     inquiries: Inquiries,
     senders: Senders,
-    _latest_services: BTreeMap<String, u64>,
+    latest_services: LatestServices,
     ticket_holders: Holders,
 }
 
@@ -161,6 +162,7 @@ pub(super) fn restore(
         orders: Default::default(),
         records: five.records,
         lives: eight.lives,
+        latest_services: eight.latest_services,
         log_age: nine.log_age,
         removals: seven.removals,
         renames: nine.renames,

@@ -65,6 +65,7 @@ impl Cluster {
         let has_gone_back = progress.reported < record.applied;
         if is_behind {
             record.applied = record.applied.max(progress.reported);
+            self.nodes.latest_services.insert(node.to_owned(), record.applied);
         }
         if has_gone_back {
             let known = self.occupancy().known_services(node).into_iter();

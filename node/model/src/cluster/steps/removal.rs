@@ -56,6 +56,7 @@ impl Cluster {
         self.nodes.records.remove(node);
         self.nodes.lives.remove(node);
         self.nodes.log_age.trust(node);
+        self.nodes.latest_services.remove(node);
         self.fencing.failures.remove(node);
         self.fencing.loops.forget(node);
         let was_listed = status::listed(&self.cib, node).is_some();

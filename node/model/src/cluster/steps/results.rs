@@ -99,6 +99,7 @@ impl Cluster {
     }
 
     fn record_report(&mut self, node: &str, mut report: Report, news: &mut Vec<What>) {
+        self.nodes.note_new_service(&self.cib, node, &report);
         discount_late_pill(&self.cib, &self.plans, &mut report);
         // The time of the log, at which the cluster could react. Otherwise a failure might count as
         // expired, because a node's clock is behind or there was no leader.

@@ -69,6 +69,7 @@ tables! {
 
     Records(Row<String, NodeRecord>) = nodes.records;
     Lives(Row<String, Life>) = nodes.lives;
+    LatestServices(Row<String, u64>) = nodes.latest_services;
     LogAge(Value<LogAge>) = nodes.log_age;
     Removals(Row<String, Removal>) = nodes.removals;
     Renames(Row<String, VecDeque<Rename>>) = nodes.renames;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use lockstep_base::moment::Moment;
 
-use super::{Leading, knows};
+use super::{Following, Leading, knows};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::self_fencing::is_switching_off;
 use crate::cluster::life::{Phase, Refusal};
@@ -73,6 +73,13 @@ impl Arrivals {
     }
 }
 
+impl Following {
+    /// Whether its journal may lack a service of its machine's present boot.
+    fn has_forgotten(&self, cluster: &Cluster, node: &str) -> bool {
+        self.has_gone_back && cluster.nodes.has_service_after(node, self.progress.reported)
+    }
+}
+
 impl Leading {
     /// Ignores an executor from now on. So no result of its orders arrives, and it names them again before it joins.
     fn keep_waiting(&mut self, node: &str, stage: Stage) {
@@ -124,10 +131,9 @@ impl Controller {
             let stage = leading.arrivals.stages.get(node).copied();
             // Only its own journal tells a fenced machine which services it has to stop.
             let is_unfit = has_outlived_fencing(&self.cluster, peer)
-                && leading
-                    .nodes
-                    .get(node)
-                    .is_none_or(|it| it.services.is_none() || it.has_gone_back);
+                && leading.nodes.get(node).is_none_or(|it| {
+                    it.services.is_none() || it.has_forgotten(&self.cluster, node)
+                });
             if !has_joined && !is_unfit && leading.refuses(now, &self.cluster, peer, self.term, out)
             {
                 continue;
@@ -173,7 +179,7 @@ impl Controller {
         });
         let following = self.leading.iter().flat_map(|leading| &leading.nodes);
         let forgetful = following.filter(|(node, following)| {
-            following.has_gone_back
+            following.has_forgotten(&self.cluster, node)
                 && self.peers.get(*node).is_some_and(|it| has_outlived_fencing(&self.cluster, it))
         });
         let forgetful = forgetful.map(|(node, _)| (node.clone(), Exclusion::OldJournal));

@@ -244,6 +244,42 @@ fn a_fenced_machine_with_a_journal_from_a_backup_only_joins_after_a_boot() {
 }
 
 #[test]
+fn a_fenced_machine_joins_if_its_journal_only_lacks_reports_that_add_no_service() {
+    let mut sim = running();
+    let recorded = sim.journal("n1").len();
+    configure(&mut sim, &cib("", DEVICE).replace(r#"score="100""#, r#"score="-INFINITY""#));
+    assert!(sim.journal("n1").len() > recorded);
+    sim.kill_executor(0);
+    sim.run(4_000);
+    sim.commit(sim.leading().cluster().confirmation("n1".into()));
+    sim.restore_journal(0, recorded);
+    sim.run_executor(0);
+    sim.run(4_000);
+    assert_eq!(sim.leading().exclusions(), [].into());
+    assert_eq!(sim.end_of_tenure(0), Some(End::Superseded { number: 0 }));
+}
+
+#[test]
+fn a_probe_that_the_journal_lacks_only_keeps_a_fenced_machine_out_if_it_has_found_a_service() {
+    for code in 0..=9 {
+        let mut sim = running();
+        let recorded = sim.journal("n1").len();
+        sim.codes.insert("probe web on n1", code);
+        let web = r#"<primitive id="web" class="ocf" provider="p" type="T"/>"#;
+        let idle = r#"<nvpair id="s" name="stop-all-resources" value="true"/>"#;
+        configure(&mut sim, &cib(idle, &format!("{DEVICE}{web}")));
+        sim.kill_executor(0);
+        sim.run(4_000);
+        sim.commit(sim.leading().cluster().confirmation("n1".into()));
+        sim.restore_journal(0, recorded);
+        sim.run_executor(0);
+        sim.run(4_000);
+        let stays_out = sim.leading().exclusions().contains_key("n1");
+        assert_eq!(stays_out, [0, 8, 9].contains(&code), "code {code}");
+    }
+}
+
+#[test]
 fn a_fenced_machine_stops_its_services_in_any_order_that_works() {
     for can_stop in [true, false] {
         let mut sim = running();
