@@ -4,8 +4,6 @@
 //! These are our own structures. They are what goes over the network and to disk (through
 //! [`crate::codec`]); raft's own types stay behind [`crate::group`].
 
-mod coding;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -79,7 +77,7 @@ impl HardState {
 ///
 /// Outside of a membership change `outgoing` and `learners_next` are empty. During one (joint
 /// consensus) a decision needs a majority of `voters` and a majority of `outgoing`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Members {
     /// Members that vote.
     pub voters: BTreeSet<NodeId>,
@@ -89,16 +87,29 @@ pub struct Members {
     pub outgoing: BTreeSet<NodeId>,
     /// Outgoing voters that become learners when the change ends.
     pub learners_next: BTreeSet<NodeId>,
-    /// Whether the leader ends the change by itself.
-    pub auto_leave: bool,
+    /// What the latest change has left to do.
+    pub phase: Phase,
     /// The address on which each member listens for its peers (`host:port`).
     pub addresses: BTreeMap<NodeId, String>,
     /// The application's name for each member, if it has given one.
     pub names: BTreeMap<NodeId, String>,
     /// The id for the next new member: ids below it were given out, and are never given out again.
     pub next_id: NodeId,
-    /// The index of a take-over [on trust](Basis::Trust), until the voters change again.
-    pub apart_since: Option<u64>,
+}
+
+/// What a change of the [`Members`] leaves to do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub enum Phase {
+    /// Nothing follows by itself.
+    #[default]
+    Plain,
+    /// The leader ends the joint consensus by itself.
+    AutoLeave,
+    /// A take-over [on trust](Basis::Trust) has split a pair. This lasts until the voters change again.
+    Apart {
+        /// The index of the take-over.
+        since: u64,
+    },
 }
 
 impl Members {
@@ -139,6 +150,14 @@ impl Members {
         !self.outgoing.is_empty()
     }
 
+    /// The index of the take-over that has [split the pair](Phase::Apart).
+    pub fn apart_since(&self) -> Option<u64> {
+        match self.phase {
+            Phase::Apart { since } => Some(since),
+            Phase::Plain | Phase::AutoLeave => None,
+        }
+    }
+
     /// Whether `id` votes now.
     pub fn is_voter(&self, id: NodeId) -> bool {
         self.voters.contains(&id) || self.outgoing.contains(&id)
@@ -159,8 +178,11 @@ impl Members {
             learners: all.difference(voters).copied().collect(),
             outgoing: BTreeSet::new(),
             learners_next: BTreeSet::new(),
-            auto_leave: false,
-            apart_since: (*basis == Basis::Trust).then_some(index),
+            phase: if *basis == Basis::Trust {
+                Phase::Apart { since: index }
+            } else {
+                Phase::Plain
+            },
             ..self.clone()
         };
         if *basis == Basis::Force {
@@ -327,6 +349,24 @@ pub struct RoleChange {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::codec::{decode, encode};
+
+    #[test]
+    fn stored_members_and_take_overs_keep_their_bytes() {
+        for (phase, stored) in [
+            (Phase::Plain, &[0][..]),
+            (Phase::AutoLeave, &[1]),
+            (Phase::Apart { since: 9 }, &[2, 9]),
+        ] {
+            let members = Members { voters: [1].into(), next_id: 2, phase, ..Members::default() };
+            let bytes = [&[1, 1, 1, 0, 0, 0], stored, &[0, 0, 2]].concat();
+            assert_eq!(encode(&members), bytes);
+            assert_eq!(decode(&bytes), Ok(members));
+        }
+        for (byte, basis) in [(0, Basis::Fencing), (1, Basis::Force), (2, Basis::Trust)] {
+            assert_eq!(decode(&[1, 1, 1, byte]), Ok(TakeOver { voters: [1].into(), basis }));
+        }
+    }
 
     #[test]
     fn members_from_before_a_joining_say_of_nobody_that_it_was_removed() {

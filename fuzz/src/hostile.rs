@@ -4,7 +4,7 @@ use arbitrary::Arbitrary;
 use bytes::Bytes;
 use lockstep_consensus::message::{Body, Message, Plain};
 use lockstep_consensus::types::{
-    Entry, EntryKind, MemberStep, Members, MembersChange, Snapshot, SnapshotMeta,
+    Entry, EntryKind, MemberStep, Members, MembersChange, Phase, Snapshot, SnapshotMeta,
 };
 
 use crate::few;
@@ -132,11 +132,14 @@ impl HostileMembers {
             learners: set(self.learners).collect(),
             outgoing: set(self.outgoing).collect(),
             learners_next: set(self.learners_next).collect(),
-            auto_leave: self.auto_leave,
+            phase: match self.apart_since {
+                Some(since) => Phase::Apart { since },
+                None if self.auto_leave => Phase::AutoLeave,
+                None => Phase::Plain,
+            },
             addresses: set(self.addresses).map(|id| (id, format!("node-{id}:1"))).collect(),
             names: Default::default(),
             next_id: self.next_id.near(8),
-            apart_since: self.apart_since,
         }
     }
 }

@@ -14,7 +14,7 @@ use raft::eraftpb::{
 use crate::codec;
 use crate::message::{Body, Message, Plain};
 use crate::types::{
-    Entry, EntryKind, HardState, MemberStep, Members, MembersChange, Snapshot, TakeOver,
+    Entry, EntryKind, HardState, MemberStep, Members, MembersChange, Phase, Snapshot, TakeOver,
 };
 
 pub(super) fn hard_state_to_raft(hard_state: HardState) -> eraftpb::HardState {
@@ -57,7 +57,7 @@ pub(super) fn conf_state(members: &Members) -> ConfState {
         learners: list(&members.learners),
         voters_outgoing: list(&members.outgoing),
         learners_next: list(&members.learners_next),
-        auto_leave: members.auto_leave,
+        auto_leave: members.phase == Phase::AutoLeave,
         ..Default::default()
     }
 }
@@ -70,14 +70,14 @@ pub(super) fn members_after(before: &Members, change: &MembersChange, conf: &Con
         learners: set(&conf.learners),
         outgoing: set(&conf.voters_outgoing),
         learners_next: set(&conf.learners_next),
-        auto_leave: conf.auto_leave,
+        phase: if conf.auto_leave { Phase::AutoLeave } else { Phase::Plain },
         addresses: before.addresses.clone(),
         names: before.names.clone(),
         next_id: before.next_id,
-        apart_since: None,
     };
-    if after.voters == before.voters && !after.is_joint() && !after.learners.is_empty() {
-        after.apart_since = before.apart_since;
+    let keeps_voters = after.voters == before.voters && !after.is_joint();
+    if before.apart_since().is_some() && keeps_voters && !after.learners.is_empty() {
+        after.phase = before.phase;
     }
     for step in &change.steps {
         if let MemberStep::AddVoter { id, address, name }

@@ -17,7 +17,7 @@ use raft::eraftpb::{self, EntryType};
 use super::convert::{conf_change, members_after, members_change, take_over};
 use super::mirror::Mirror;
 use super::{Group, GroupConfig, MAX_INFLIGHT, bootstrap, bootstrapped, logger, raft_config};
-use crate::types::{Members, NodeId, TakeOver};
+use crate::types::{Members, NodeId, Phase, TakeOver};
 
 /// Greatest number of voters that can take over together.
 pub(super) const MAX_TOGETHER: usize = 4;
@@ -136,7 +136,7 @@ fn both(before: &Members, after: &Members) -> Members {
             }
         }
     };
-    Members { auto_leave: false, ..both }
+    if both.phase == Phase::AutoLeave { Members { phase: Phase::Plain, ..both } } else { both }
 }
 
 /// A new raft instance with these members, used only to compute configurations.

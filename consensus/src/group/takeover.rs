@@ -454,7 +454,7 @@ impl Group {
                 last = Cow::Owned(after);
             }
         }
-        last.apart_since.is_some() && last.is_voter(self.config.id)
+        last.apart_since().is_some() && last.is_voter(self.config.id)
     }
 
     /// Records the members that a take-over has removed.

@@ -5,7 +5,7 @@ use super::convert::{members_change, take_over};
 use super::io::Malformed;
 use super::read_attempts::NUMBER_BYTES;
 use crate::message::{Body, MAX_MARK, Message, Plain, TakeOverPoll};
-use crate::types::{Entry, EntryKind, MAX_INDEX, Members, NodeId, Role, Snapshot};
+use crate::types::{Entry, EntryKind, MAX_INDEX, Members, NodeId, Phase, Role, Snapshot};
 
 /// The receiver's state, on which the rules depend.
 #[derive(Clone, Copy, Debug)]
@@ -183,17 +183,8 @@ fn check_snapshot(snapshot: &Snapshot, term: u64) -> Check {
 
 /// The rules that raft's membership code relies on.
 pub(super) fn check_members(members: &Members) -> Check {
-    let Members {
-        voters,
-        learners,
-        outgoing,
-        learners_next,
-        auto_leave,
-        addresses,
-        names,
-        next_id,
-        apart_since: _,
-    } = members;
+    let Members { voters, learners, outgoing, learners_next, phase, addresses, names, next_id } =
+        members;
     ensure(!voters.is_empty(), "a group without voters")?;
     ensure(!members.contains(0), "member 0")?;
     ensure(members.ids().len() <= MAX_MEMBERS, "too many members")?;
@@ -204,7 +195,7 @@ pub(super) fn check_members(members: &Members) -> Check {
             && learners_next.is_disjoint(learners),
         "a future learner that is not an outgoing voter",
     )?;
-    ensure(!*auto_leave || members.is_joint(), "nothing to leave")?;
+    ensure(*phase != Phase::AutoLeave || members.is_joint(), "nothing to leave")?;
     ensure(addresses.keys().all(|id| members.contains(*id)), "the address of no member")?;
     ensure(names.keys().all(|id| members.contains(*id)), "the name of no member")?;
     ensure(

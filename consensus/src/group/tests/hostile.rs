@@ -3,6 +3,7 @@
 use super::*;
 use crate::message::{Body, Plain, TakeOverPoll};
 use crate::random::Random;
+use crate::types::Phase;
 
 fn message(from: NodeId, to: NodeId, term: u64, plain: Plain) -> Message {
     Message { from, to, term, body: Body::Plain(plain) }
@@ -68,7 +69,7 @@ fn each_of_them_is_named_and_has_no_effect() {
         body(members(|m| _ = m.voters.insert(0))),
         body(members(|m| m.learners = m.voters.clone())),
         body(members(|m| _ = m.learners_next.insert(7))),
-        body(members(|m| m.auto_leave = true)),
+        body(members(|m| m.phase = Phase::AutoLeave)),
         body(members(|m| _ = m.addresses.insert(77, "nowhere".into()))),
     ];
     for case in cases {
@@ -131,7 +132,10 @@ fn twist_message(message: &mut Message, random: &mut Random) {
                     set.remove(&random.below(6));
                 }
             }
-            members.auto_leave ^= random.per_mille(100);
+            if random.per_mille(100) {
+                let is_leaving = members.phase == Phase::AutoLeave;
+                members.phase = if is_leaving { Phase::Plain } else { Phase::AutoLeave };
+            }
         }
         Body::Plain(plain) => match plain {
             Plain::Append { prev_index, prev_term, commit, entries } => {

@@ -486,7 +486,7 @@ fn two_that_are_apart_leave_each_other_alone_until_one_gives_up_its_log() {
         assert_eq!(net.commands(loser), ["before", name]);
         net.promote();
         assert_eq!(
-            (net.voters(loser), net.group(winner).members().apart_since),
+            (net.voters(loser), net.group(winner).members().apart_since()),
             (vec![1, 2], None)
         );
     }

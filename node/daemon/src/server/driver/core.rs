@@ -350,8 +350,9 @@ impl Core {
             }
             GroupEvent::Members { index, members } => {
                 tracing::info!(voters = ?members.voters, learners = ?members.learners, "members");
+                let since = members.apart_since();
                 self.step(Input::Members { index, voters: members.voters })?;
-                self.step(Input::Apart { since: members.apart_since })
+                self.step(Input::Apart { since })
             }
             GroupEvent::Removed => Err(Ended::Removed),
             GroupEvent::DiskFull => {
