@@ -46,7 +46,7 @@ impl Cluster {
             unmanaged_places(&self.cib, Timestamp::utc(self.cib.time)).unwrap_or_default();
         let mut cleaned = Vec::new();
         for (node, resource) in places {
-            if unreached.contains(&node)
+            if unreached.contains(&node) && !self.has_only_failed(&node, &resource)
                 // Only the failure of its connection has a remote node fenced.
                 || self.nodes.is_remote(&resource) && self.occupancy().is_lost_with_services(&resource)
             {
@@ -81,6 +81,13 @@ impl Cluster {
         }
         self.end_cleanup(what, cleaned, news);
         Ok(())
+    }
+
+    /// Whether a cleanup loses nothing but a failure, on a remote node that runs without a connection.
+    fn has_only_failed(&self, node: &str, resource: &str) -> bool {
+        self.nodes.is_online(node)
+            && self.is_at_most_suspected(node, resource)
+            && has_failure(&self.cib, node, resource, None)
     }
 
     /// Checks the names in a cleanup, and ends the hold of its node. Returns the nodes and resources that it is about.

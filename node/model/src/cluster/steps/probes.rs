@@ -80,16 +80,19 @@ impl Cluster {
     /// For a mark that no probe will follow: forgets the resource if only a failed probe has spoken of it, and an operator has
     /// cleaned that up. A stop would fail for the same reason, and have the node fenced. Returns whether it is forgotten.
     pub(super) fn drop_suspicion(&mut self, node: &str, resource: &str) -> bool {
-        // The suspicion itself may have ended already, with its executor's greeting or with an earlier cleanup.
-        let ledger = &self.claims.ledger;
-        let is_dropped = (ledger.get(resource, node).is_none()
-            || ledger.is_only_suspected(resource, node))
+        let is_dropped = self.is_at_most_suspected(node, resource)
             && status::is_cleaned_up(&self.cib, node, resource);
         if is_dropped {
             status::forget_resource(&mut self.cib.xml, node, resource);
             self.claims.waive_claim(&self.plans, &self.nodes, resource, node);
         }
         is_dropped
+    }
+
+    /// A suspicion may have ended already, with its executor's greeting or with an earlier cleanup.
+    pub(super) fn is_at_most_suspected(&self, node: &str, resource: &str) -> bool {
+        let ledger = &self.claims.ledger;
+        ledger.get(resource, node).is_none() || ledger.is_only_suspected(resource, node)
     }
 
     /// Before a plan: marks removed resources as running where a migration may have brought them. No plan probes them.

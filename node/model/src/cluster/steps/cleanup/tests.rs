@@ -344,3 +344,45 @@ fn a_recovered_primary_that_may_not_be_probed_keeps_its_role() {
     sim.run(8_000);
     assert!(sim.promoted.contains(&primary) && !has_stopped_db(&sim) && !has_failed(&sim));
 }
+
+/// In maintenance, a connection that has ended with its host is not started again.
+#[test]
+fn a_cleanup_ends_a_failed_probe_on_a_remote_node_without_a_connection() {
+    let cib = |is_in_maintenance: bool, resources: &str, constraints: &str| {
+        format!(
+            r#"<cib validate-with="pacemaker-4.0"><configuration><crm_config><cluster_property_set id="o">
+            <nvpair id="m" name="maintenance-mode" value="{is_in_maintenance}"/></cluster_property_set></crm_config>
+            <nodes/><resources><primitive id="power" class="stonith" type="fence_x"/>
+            <primitive id="n4" class="ocf" provider="pacemaker" type="remote"/>{resources}</resources>
+            <constraints><rsc_location id="h" rsc="n4" node="n3" score="9"/>{constraints}</constraints>
+            </configuration></cib>"#
+        )
+    };
+    let db = r#"<primitive id="db" class="ocf" provider="p" type="T"/>"#;
+    let never =
+        r#"<rsc_location id="l" rsc="db" node="n4" score="-INFINITY" resource-discovery="never"/>"#;
+    for (resources, constraints) in [("", ""), (db, ""), (db, never)] {
+        let mut sim = Sim::machines(3);
+        sim.configure_as(&cib(false, "", ""));
+        sim.add_worker();
+        sim.run(8_000);
+        sim.codes.insert("probe db", 1);
+        sim.configure_as(&cib(true, db, ""));
+        sim.run(4_000);
+        assert!(has_failure(sim.leading().cluster().cib(), "n4", "db", None));
+        sim.codes.clear();
+        sim.configure_as(&cib(true, resources, constraints));
+        sim.stop_machine(2);
+        sim.run(4_000);
+        sim.boot_machine(2);
+        sim.run(4_000);
+        assert!(sim.leading().cluster().occupancy().is_out_of_reach("n4"));
+        sim.commit(Command::Cleanup { what: Cleanup::default() });
+        sim.run(4_000);
+        sim.configure_as(&cib(false, resources, constraints));
+        sim.run(20_000);
+        let has_stopped = has_stopped_db(&sim) || sim.operations(3).contains(&"stop db".to_owned());
+        assert!(!has_stopped && sim.fenced.is_empty(), "{resources} {constraints}");
+        assert_eq!(runs_on(&sim, "db").len(), usize::from(!resources.is_empty()));
+    }
+}
