@@ -75,6 +75,10 @@ impl Cluster {
                 erase_entries(&mut self.cib.xml, &node, &resource);
             }
             status::note_cleanup(&mut self.cib.xml, &node, &resource, may_adopt);
+            if forgets && unreached.contains(&node) {
+                // A mark that no probe reaches would count as running.
+                self.drop_suspicion(&node, &resource);
+            }
             if forgets || was_counted {
                 cleaned.push(What::Cleaned { resource, node });
             }

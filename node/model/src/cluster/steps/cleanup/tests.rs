@@ -361,7 +361,8 @@ fn a_cleanup_ends_a_failed_probe_on_a_remote_node_without_a_connection() {
     let db = r#"<primitive id="db" class="ocf" provider="p" type="T"/>"#;
     let never =
         r#"<rsc_location id="l" rsc="db" node="n4" score="-INFINITY" resource-discovery="never"/>"#;
-    for (resources, constraints) in [("", ""), (db, ""), (db, never)] {
+    let ban = r#"<rsc_location id="l" rsc="db" node="n4" score="-INFINITY"/>"#;
+    for (resources, constraints) in [("", ""), (db, ""), (db, never), (db, ban)] {
         let mut sim = Sim::machines(3);
         sim.configure_as(&cib(false, "", ""));
         sim.add_worker();
@@ -379,6 +380,7 @@ fn a_cleanup_ends_a_failed_probe_on_a_remote_node_without_a_connection() {
         assert!(sim.leading().cluster().occupancy().is_out_of_reach("n4"));
         sim.commit(Command::Cleanup { what: Cleanup::default() });
         sim.run(4_000);
+        assert!(sim.leading().cluster().occupancy().is_idle("n4"), "{resources} {constraints}");
         sim.configure_as(&cib(false, resources, constraints));
         sim.run(20_000);
         let has_stopped = has_stopped_db(&sim) || sim.operations(3).contains(&"stop db".to_owned());
