@@ -110,6 +110,11 @@ pub enum Phase {
         /// The index of the take-over.
         since: u64,
     },
+    /// After a take-over [by force](Basis::Force), the application has to expect that entries are lost.
+    Forced {
+        /// The index of the take-over.
+        index: u64,
+    },
 }
 
 impl Members {
@@ -154,7 +159,7 @@ impl Members {
     pub fn apart_since(&self) -> Option<u64> {
         match self.phase {
             Phase::Apart { since } => Some(since),
-            Phase::Plain | Phase::AutoLeave => None,
+            Phase::Plain | Phase::AutoLeave | Phase::Forced { .. } => None,
         }
     }
 
@@ -178,10 +183,10 @@ impl Members {
             learners: all.difference(voters).copied().collect(),
             outgoing: BTreeSet::new(),
             learners_next: BTreeSet::new(),
-            phase: if *basis == Basis::Trust {
-                Phase::Apart { since: index }
-            } else {
-                Phase::Plain
+            phase: match basis {
+                Basis::Fencing => Phase::Plain,
+                Basis::Force => Phase::Forced { index },
+                Basis::Trust => Phase::Apart { since: index },
             },
             ..self.clone()
         };

@@ -2,7 +2,7 @@
 
 use arbitrary::Arbitrary;
 use lockstep_model::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
+    Cleanup, CleanupOperation, Command, Epoch, EpochCause, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
     RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
 use lockstep_model::cluster::life::Spared;
@@ -165,6 +165,9 @@ pub enum AnyCommand {
     Overtake {
         running: Vec<u8>,
     },
+    BeginEpoch {
+        is_forced: bool,
+    },
 }
 
 /// A new replicated command does not compile until it is listed here. Give [`AnyCommand`] a variant for it first.
@@ -177,6 +180,7 @@ const _: fn(&Command) = |command| match command {
     | Command::SetAttribute { .. }
     | Command::Plan { .. }
     | Command::Overtake { .. }
+    | Command::BeginEpoch { .. }
     | Command::Digest { .. }
     | Command::Cleanup { .. }
     | Command::Ticket { .. }
@@ -385,10 +389,12 @@ impl AnyCommand {
                 Command::Overtake {
                     transition: state.planned() + 1,
                     utc_offset: 0,
-                    term: state.leadership().map_or(0, |leadership| leadership.term),
                     under_way: running.collect(),
                 }
             }
+            AnyCommand::BeginEpoch { is_forced } => Command::BeginEpoch {
+                cause: if *is_forced { EpochCause::Force { index: state.index() } } else { EpochCause::Restart },
+            },
             AnyCommand::Found { level } => {
                 Command::Found { level: u16::from(*level) % (VERSION + 1) }
             }
@@ -495,8 +501,7 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
             ..SignOff::without_services(tenant)
         }),
         3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
-        4 => NodeNews::Located { process, machine: tenure.map_or(0, |it| it.machine) },
-        5 | 6 => {
+        4..=6 => {
             let progress =
                 Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
             NodeNews::Doubt { tenant, progress, services }

@@ -12,6 +12,7 @@ pub mod changelog;
 mod cib;
 mod claims;
 pub mod command;
+mod epoch;
 pub mod event;
 pub mod fencing;
 pub mod import;

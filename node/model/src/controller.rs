@@ -177,6 +177,8 @@ pub enum Input {
     /// The index at which the only voter has taken over without fencing, or that this is over. It follows each
     /// [`Input::Members`].
     Apart { since: Option<u64> },
+    /// The group has gone on by force at this index.
+    Forced { index: u64 },
     /// A snapshot that replaces the state.
     Restore {
         /// The encoded state.
@@ -385,6 +387,8 @@ pub struct Controller {
     aimed_at: take_over::AimedAt,
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
+    /// The index of the latest take-over by force that the group has told of, or 0.
+    forced_at: u64,
     observations: Observations,
     /// This and the next four are the waits before fencings. They outlast terms, or elections could prolong them for ever.
     late_effects: LateEffects,
@@ -435,6 +439,7 @@ impl Controller {
             switched_off: Vec::new(),
             aimed_at: BTreeMap::new(),
             voting_nodes: BTreeSet::new(),
+            forced_at: 0,
             observations: Observations::default(),
             late_effects: LateEffects::default(),
             retries: Retries::default(),
@@ -559,6 +564,7 @@ impl Controller {
                 }
             }
             Input::VotingNodes { nodes } => self.voting_nodes = nodes,
+            Input::Forced { index } => self.forced_at = index,
             Input::Apart { since } => {
                 self.set_apart(since, now);
                 return Ok(out);
@@ -617,7 +623,6 @@ impl Controller {
                 self.countdowns.update(&self.cluster, now);
                 self.late_effects.watch(&self.cluster, now);
                 self.cure(now, &mut out);
-                self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);
                 self.dismiss_without_plan(&mut out);

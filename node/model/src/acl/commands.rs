@@ -37,6 +37,7 @@ impl Rights {
             Command::AdmitNode { .. }
             | Command::ConfirmFenced { .. }
             | Command::Connection { .. }
+            | Command::BeginEpoch { .. }
             | Command::Digest { .. }
             | Command::Disable { .. }
             | Command::Fail { .. }

@@ -204,8 +204,8 @@ pub enum Command {
     Life { node: String, news: NodeNews },
     /// A new group begins at this level, without waiting for its voters that have not started yet.
     Found { level: u16 },
-    /// [`Self::Plan`], while the leader of `term` knows these orders to be under way, and no others.
-    Overtake { transition: u64, utc_offset: i32, term: u64, under_way: Vec<Running> },
+    /// [`Self::Plan`], while the executors have these orders under way, and no others.
+    Overtake { transition: u64, utc_offset: i32, under_way: Vec<Running> },
     /// Take a step in the replacement of the cluster's authority.
     Rotation { step: RotationStep },
     /// Give resources other names, without any action of their agents.
@@ -218,6 +218,29 @@ pub enum Command {
     },
     /// These are the members without a controller. Only the leader knows which nodes vote.
     Workers { nodes: BTreeSet<String> },
+    /// The log may lack entries, so it stops trusting what it knows about nodes.
+    BeginEpoch { cause: EpochCause },
+}
+
+/// Why the log may lack entries.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum EpochCause {
+    /// The group has gone on by force at this index.
+    Force { index: u64 },
+    /// No voter has run since the last plan.
+    Restart,
+    /// The executor of this voter has followed a leader whose entries are lost.
+    Ahead { node: String },
+}
+
+impl std::fmt::Display for EpochCause {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Force { .. } => f.write_str("a controller has gone on by force"),
+            Self::Restart => f.write_str("all controllers have restarted"),
+            Self::Ahead { node } => write!(f, "{node} has followed plans that are lost"),
+        }
+    }
 }
 
 /// A step of a [rotation](super::rotation).
@@ -270,12 +293,7 @@ pub enum NodeNews {
     ConfirmedDown {
         process: u64,
     },
-    /// The node's controller names the machine of a process that has named no tenure.
-    Located {
-        process: u64,
-        machine: u64,
-    },
-    /// The executor's journal and the log disagree, so anything may run on the node.
+    /// The executor's journal and the log may disagree, so anything may run on the node.
     Doubt {
         tenant: Tenant,
         progress: Progress,

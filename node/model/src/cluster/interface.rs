@@ -321,6 +321,11 @@ impl Cluster {
         self.cib.disk_announcement(node)
     }
 
+    /// The numbers of lost plans are skipped, as far as executors have told of them.
+    pub(crate) fn next_plan_number(&self) -> u64 {
+        self.plans.planned.max(self.nodes.epoch.last_known_plan()).saturating_add(1)
+    }
+
     pub(crate) fn is_behind(&self, node: &str, journal: u64, progress: Progress) -> bool {
         self.nodes.is_behind(&self.plans, node, journal, progress)
     }

@@ -47,7 +47,7 @@ impl Cluster {
             let life =
                 self.nodes.lives.get(node).filter(|_| cib.attr(state, "remote_node").is_none());
             life.is_none_or(|life| {
-                (life.phase.is_open() || self.nodes.is_distrusted(node))
+                (life.phase.is_open() || self.nodes.epoch.is_missing(node))
                     == (cib.attr(state, "expected") == Some("member"))
                     && (life.phase != Phase::Up || status::is_member(cib, state))
             })

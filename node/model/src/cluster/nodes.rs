@@ -6,7 +6,6 @@ mod guests;
 pub mod hidden_attributes;
 pub(super) mod journals;
 pub(super) mod locks;
-pub(super) mod old_log;
 pub mod prerequisites;
 pub mod remote;
 pub mod removal;
@@ -24,10 +23,10 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::value::boolean;
 
 use self::journals::LatestServices;
-use self::old_log::LogAge;
 use self::removal::Removal;
 use self::renames::Renames;
 use super::cib::Cib;
+use super::epoch::LogEpoch;
 use super::event::What;
 use super::life::{Life, Phase};
 use super::plans::action::{interval_ms, is_on_connection};
@@ -61,7 +60,7 @@ pub(crate) struct Nodes {
     /// The life of each node that has a record.
     pub(super) lives: BTreeMap<String, Life>,
     pub(super) latest_services: LatestServices,
-    pub(super) log_age: LogAge,
+    pub(crate) epoch: LogEpoch,
     /// The names of nodes that were removed or replaced.
     pub(super) removals: BTreeMap<String, Removal>,
     pub(super) renames: Renames,

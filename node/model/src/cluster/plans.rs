@@ -195,8 +195,7 @@ impl Plans {
         self.previous = self.transition.take();
     }
 
-    /// Whether a node's report has the key of another order. A log that has lost plans uses their numbers again, if no
-    /// connected executor knows them.
+    /// Whether a node's report has the key of another order: of a lost plan, or one that this node may not answer.
     pub(super) fn is_other_order(&self, node: &str, report: &Report) -> bool {
         !report.repeated
             && self.action_of(report.key).is_some_and(|it| !may_be_result_of(it, node, report))

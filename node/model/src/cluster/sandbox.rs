@@ -148,7 +148,7 @@ impl Sandbox {
         self.apply(if under_way.is_empty() {
             Command::Plan { transition, utc_offset }
         } else {
-            Command::Overtake { transition, utc_offset, term: LEADERSHIP.term, under_way }
+            Command::Overtake { transition, utc_offset, under_way }
         });
     }
 

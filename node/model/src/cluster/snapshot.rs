@@ -22,6 +22,7 @@ use lockstep_engine::parse::{Document, Limits};
 use super::changelog::{Changelog, Messages};
 use super::cib::Cib;
 use super::claims::Claims;
+use super::epoch::LogEpoch;
 use super::fencing::Fencing;
 use super::fencing::loops::FencingLoops;
 use super::fencing::records::Fencings;
@@ -33,7 +34,6 @@ use super::migrations::arrivals::Arrivals;
 use super::migrations::inquiries::Inquiries;
 use super::migrations::senders::Senders;
 use super::nodes::journals::LatestServices;
-use super::nodes::old_log::LogAge;
 use super::nodes::removal::Removal;
 use super::nodes::renames::Renames;
 use super::nodes::{NodeRecord, Nodes};
@@ -83,7 +83,7 @@ pub(super) struct Saved {
     pub(super) records: BTreeMap<String, NodeRecord>,
     pub(super) lives: BTreeMap<String, Life>,
     pub(super) latest_services: LatestServices,
-    pub(super) log_age: LogAge,
+    pub(super) epoch: LogEpoch,
     pub(super) removals: BTreeMap<String, Removal>,
     pub(super) renames: Renames,
     pub(super) remote: BTreeMap<String, Reached>,
@@ -250,7 +250,7 @@ impl Cluster {
             inputs: _,
             new_input: _,
         } = plans;
-        let Nodes { records, lives, latest_services, log_age, removals, renames, remote, machines } =
+        let Nodes { records, lives, latest_services, epoch, removals, renames, remote, machines } =
             nodes;
         let Migrations { arrivals, strays, senders, inquiries } = migrations;
         let Fencing { failures, history: fencings, loops, request_results } = fencing;
@@ -275,7 +275,7 @@ impl Cluster {
             records: records.clone(),
             lives: lives.clone(),
             latest_services: latest_services.clone(),
-            log_age: log_age.clone(),
+            epoch: epoch.clone(),
             removals: removals.clone(),
             renames: renames.clone(),
             remote: remote.clone(),
@@ -341,7 +341,7 @@ impl Cluster {
                 records: saved.records,
                 lives: saved.lives,
                 latest_services: saved.latest_services,
-                log_age: saved.log_age,
+                epoch: saved.epoch,
                 removals: saved.removals,
                 renames: saved.renames,
                 remote: saved.remote,

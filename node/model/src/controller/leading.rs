@@ -33,10 +33,9 @@ use crate::cluster::command::{Command, ControllerId, NodeNews};
 use crate::cluster::migrations::traces::{Origins, origins};
 use crate::cluster::queries::former_relatives::FormerRelatives;
 use crate::cluster::{Cluster, NodeRecord, status};
-use crate::orders::tenure::{Progress, Relation, Services};
+use crate::orders::tenure::{Progress, Services};
 use crate::orders::{
-    ConnectionId, FromExecutor, OrderKey, OrderRefusal, REMAINS, Report, SENT_FROM, ToExecutor,
-    Work,
+    ConnectionId, FromExecutor, OrderKey, OrderRefusal, Report, SENT_FROM, ToExecutor, Work,
 };
 
 /// Time after which a report that was not applied counts as lost on its way to the log, in
@@ -73,8 +72,6 @@ struct Following {
     has_gone_back: bool,
     progress: Progress,
     greeting: Greeting,
-    /// Whether its node was doubted, so that the log is no longer behind its journal.
-    is_caught_up_with: bool,
     /// Whether it has followed a leader of a later term.
     has_later_term: bool,
     expectation: Expectation,
@@ -285,7 +282,7 @@ impl Leading {
     }
 
     /// Follows a command that the draft has got.
-    pub(super) fn applied(&mut self, command: &Command, now_ms: u64) {
+    pub(super) fn applied(&mut self, command: &Command, cluster: &Cluster, now_ms: u64) {
         let is_news = !matches!(
             command,
             Command::Plan { .. }
@@ -308,6 +305,7 @@ impl Leading {
                 self.has_planned = self.has_read_log;
             }
             Command::Life { node, news: NodeNews::Doubt { .. } } => self.doubted(node, now_ms),
+            Command::BeginEpoch { .. } => self.greet_strangers_again(cluster, now_ms),
             Command::Understands { controller, version } => {
                 self.announced.insert(*controller, *version);
             }
@@ -438,11 +436,8 @@ impl Controller {
         let Some(following) = leading.nodes.get_mut(node) else {
             return;
         };
-        // When a tenure begins, the history of its node is deleted. A report from before the log contains the new
-        // process would be deleted with it. And what a copy of the machine stops or misses says nothing about the node.
-        if !knows(&self.cluster, &peer.executor)
-            && (report.task == REMAINS || may_be_copy(&self.cluster, peer))
-        {
+        // Until it has joined, it may be a copy of the machine. What that stops or misses says nothing about the node.
+        if !knows(&self.cluster, &peer.executor) {
             following.request_reports_again(now.monotonic_ms);
             return;
         }
@@ -572,7 +567,9 @@ impl Controller {
             })
         };
         let online = self.cluster.nodes().iter().filter(|(_, record)| record.online);
-        let awaited = online.map(|(node, _)| node.as_str()).chain(self.doubtful_absences());
+        let awaited = online
+            .map(|(node, _)| node.as_str())
+            .chain(self.cluster.occupancy().doubtful_absences());
         awaited.filter_map(|node| Some((node.to_owned(), lost_at_ms(node)?))).collect()
     }
 
@@ -593,6 +590,7 @@ impl Controller {
                     !it.has_stood
                         || it.unplanned > record.applied
                         || it.greeting == Greeting::Differs
+                        || self.cluster.nodes.epoch.is_stranger(node)
                 })
             })
         };
@@ -655,13 +653,6 @@ impl Controller {
 /// Whether the log contains the arrival of an executor's present process.
 fn knows(cluster: &Cluster, executor: &Joined) -> bool {
     cluster.nodes().get(&executor.node).is_some_and(|record| is_of(record, executor))
-}
-
-/// Whether an executor may run on another machine than the one that has last joined under its name.
-fn may_be_copy(cluster: &Cluster, peer: &Peer) -> bool {
-    cluster.life(&peer.executor.node).is_some_and(|life| {
-        !matches!(peer.tenant().relation_to(&life.tenant), Relation::SameTenure | Relation::Later)
-    })
 }
 
 /// Whether a node takes part with this process of its executor.

@@ -79,7 +79,7 @@ pub(crate) const MAX_SKIP: u64 = 1 << 30;
 impl Progress {
     /// Whether the log may skip to these numbers.
     pub(crate) fn is_credible(self) -> bool {
-        self.plan.max(self.reported) < MAX_SKIP
+        self.plan.max(self.reported).max(self.acknowledged) < MAX_SKIP
     }
 }
 

@@ -1,7 +1,7 @@
 //! Wires the group: what it is told, and what it wants sent, written and applied.
 
 use lockstep_consensus::group::{Apply, Effects, Input as GroupInput, Rejection};
-use lockstep_consensus::types::{Members, Role as GroupRole, RoleChange};
+use lockstep_consensus::types::{Members, Phase, Role as GroupRole, RoleChange};
 use lockstep_model::controller::Input;
 
 use super::super::bugs::Bug;
@@ -151,6 +151,9 @@ impl World {
         let lacks_vote = |at: &MachineId| !members.voters.contains(&(*at as u64 + 1));
         self.checks.orders.lack_votes((0..self.machines.len()).filter(lacks_vote));
         if let Some(controller) = self.controller(machine) {
+            if let Phase::Forced { index } = members.phase {
+                controller.inbox.push_back(Input::Forced { index });
+            }
             controller.inbox.push_back(Input::Members { index, voters: members.voters.clone() });
             if !members.is_joint() {
                 let nodes = members.voters.iter().map(|id| format!("n{id}")).collect();

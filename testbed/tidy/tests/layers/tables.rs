@@ -100,6 +100,7 @@ const MODEL: Layers = &[
     ("edit", "changes of configurations"),
     ("completion", "what resources get beyond their configuration"),
     ("cluster/life", "whether anything may still run on a node"),
+    ("cluster/epoch", "what a log that may be old still trusts"),
     ("cluster/ledger", "which service may run on which node"),
     ("cluster/command", "what can change the replicated state"),
     ("cluster/refusal", "why a command changes nothing"),

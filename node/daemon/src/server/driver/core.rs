@@ -7,7 +7,7 @@ use std::time::Duration;
 use lockstep_base::clock::{Clock, thread_time};
 use lockstep_base::moment::Moment;
 use lockstep_consensus::runtime::{Event as GroupEvent, FatalError, Handle};
-use lockstep_consensus::types::Role;
+use lockstep_consensus::types::{Phase, Role};
 use lockstep_model::cluster::command::{Command, RequestId, Signature, Submission};
 use lockstep_model::cluster::event::{Event, What};
 use lockstep_model::controller::health::{Disk, Measured};
@@ -350,6 +350,9 @@ impl Core {
             }
             GroupEvent::Members { index, members } => {
                 tracing::info!(voters = ?members.voters, learners = ?members.learners, "members");
+                if let Phase::Forced { index } = members.phase {
+                    self.step(Input::Forced { index })?;
+                }
                 let since = members.apart_since();
                 self.step(Input::Members { index, voters: members.voters })?;
                 self.step(Input::Apart { since })

@@ -9,7 +9,6 @@ use super::tail::{Replay, WITH_CLAIMS, WITH_LIVES};
 use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::fencing::self_fencing::OFF_WITHIN;
 use crate::cluster::life::Phase;
-use crate::cluster::nodes::old_log::Sighting;
 use crate::cluster::status::{self, attributes, failures};
 use crate::cluster::{Cluster, NodeRecord};
 use crate::edit::is_true;
@@ -76,18 +75,11 @@ impl Replay {
                 cluster.forget_all_for_probes(&node, &mut Vec::new());
             }
         }
-        cluster.nodes.log_age.settle();
-        cluster.nodes.log_age.note_force(cluster.plans.planned);
+        let nodes = &mut cluster.nodes;
+        nodes.epoch.begin(cluster.index, cluster.plans.planned, nodes.lives.keys());
         // A held node gets no orders, so it runs nothing.
-        for node in cluster
-            .nodes
-            .records
-            .keys()
-            .filter(|it| cluster.is_held(it))
-            .cloned()
-            .collect::<Vec<_>>()
-        {
-            cluster.nodes.sight(&node, Sighting::Other);
+        for node in nodes.records.keys().filter(|it| cluster.fencing.is_held(it)) {
+            nodes.epoch.excuse(node);
         }
         for (node, departure) in departures.0 {
             await_return(&mut cluster, &node, &departure, watched_since);
@@ -148,7 +140,7 @@ fn await_return(cluster: &mut Cluster, node: &str, departure: &Departure, watche
     // This log is not old, so a machine that is rebooted for its upgrade need not be fenced.
     let is_watched = departure.at >= watched_since;
     if is_watched {
-        cluster.nodes.sight(node, Sighting::Other);
+        cluster.nodes.epoch.excuse(node);
     }
     // The site has not been down. The first nodes that join get a ticket without holders.
     if is_watched || is_in_maintenance_mode(cluster) {

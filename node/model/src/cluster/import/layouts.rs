@@ -3,7 +3,7 @@
 //! Layout 5 is that of the levels 2 to 4. Layouts 7, 8 and 9 each append what the levels 5, 6 and 7 have added. Layout 6
 //! is one of the others, compressed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufReader, Read};
 use std::sync::Arc;
 
@@ -13,6 +13,7 @@ use lockstep_base::codec;
 use lockstep_engine::time::Timestamp;
 
 use crate::cluster::changelog::{Changelog, Messages};
+use crate::cluster::epoch::LogEpoch;
 use crate::cluster::fencing::loops::FencingLoops;
 use crate::cluster::fencing::records::Fencings;
 use crate::cluster::fencing::requests::RequestResults;
@@ -22,7 +23,6 @@ use crate::cluster::migrations::arrivals::Arrivals;
 use crate::cluster::migrations::inquiries::Inquiries;
 use crate::cluster::migrations::senders::Senders;
 use crate::cluster::nodes::journals::LatestServices;
-use crate::cluster::nodes::old_log::LogAge;
 use crate::cluster::nodes::removal::Removal;
 use crate::cluster::nodes::renames::Renames;
 use crate::cluster::plans::carried::Carried;
@@ -107,7 +107,9 @@ fn ledger_of(old: OldLedger) -> Result<Ledger, SnapshotError> {
 #[derive(Default, Encode, Decode)]
 struct Layout9 {
     ledger: OldLedger,
-    log_age: LogAge,
+    /// The last take-over by force, and the nodes that were seen since the last plan. The import has its own epoch.
+    _log_age: (bool, u64, BTreeMap<String, bool>),
+    unseen: BTreeSet<String>,
     messages: Messages,
     renames: Renames,
     strays: Arrivals,
@@ -143,6 +145,10 @@ pub(super) fn restore(
     policy: Arc<dyn Policy>,
 ) -> Result<Cluster, SnapshotError> {
     let (five, seven, eight, nine) = decode(bytes)?;
+    let mut epoch = LogEpoch::default();
+    for node in &nine.unseen {
+        epoch.miss(node);
+    }
     let saved = Saved {
         name: five.name,
         voters: five.voters,
@@ -163,7 +169,7 @@ pub(super) fn restore(
         records: five.records,
         lives: eight.lives,
         latest_services: eight.latest_services,
-        log_age: nine.log_age,
+        epoch,
         removals: seven.removals,
         renames: nine.renames,
         remote: BTreeMap::new(),

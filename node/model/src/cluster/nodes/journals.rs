@@ -56,7 +56,7 @@ impl Nodes {
     ) -> bool {
         let record = self.records.get(node).filter(|record| record.journal == journal);
         progress.is_credible()
-            && (progress.plan > plans.planned
+            && (progress.plan > plans.planned.max(self.epoch.known_after(node))
                 || record.is_some_and(|record| progress.acknowledged > record.applied))
     }
 }

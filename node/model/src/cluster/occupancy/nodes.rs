@@ -18,13 +18,13 @@ impl<'c> Occupancy<'c> {
     /// Whether a service may be running on a node.
     pub(in crate::cluster) fn may_run_services(self, node: &str) -> bool {
         self.life(node).is_some_and(|life| life.phase.may_run_services())
-            || self.nodes.is_distrusted(node)
+            || self.nodes.epoch.is_missing(node)
     }
 
     /// Whether a service could run twice if a new machine joined under this name.
     pub(in crate::cluster) fn is_name_in_use(self, node: &str) -> bool {
-        let is_kept =
-            self.life(node).is_some_and(|life| life.keeps_name()) || self.nodes.is_distrusted(node);
+        let is_kept = self.life(node).is_some_and(|life| life.keeps_name())
+            || self.nodes.epoch.is_missing(node);
         is_kept && self.guards_name(node)
             || self.nodes.was_removed_cut_off(node) && self.cib.is_fencing_enabled()
     }
@@ -68,30 +68,21 @@ impl<'c> Occupancy<'c> {
             life.phase == Phase::Up
                 || (self.may_run_services(node)
                     || self.may_receive(node)
-                    || self.nodes.log_age.may_await(node))
+                    || self.nodes.epoch.is_awaited(node))
                     && !status::is_remote_state(self.cib, node)
         })
     }
 
-    /// The absent nodes that the next plan has to wait for, in a group whose voters run on these nodes.
-    pub(crate) fn doubtful_absences<'a>(
-        self,
-        voters: impl Iterator<Item = &'a String>,
-    ) -> Vec<&'c str> {
-        if !self.nodes.may_be_old(voters)
-            || status::option(self.cib, "startup-fencing").and_then(boolean) == Some(false)
-        {
-            return Vec::new();
-        }
+    /// The nodes that have left according to an earlier epoch. The next plan has to wait for them.
+    pub(crate) fn doubtful_absences(self) -> impl Iterator<Item = &'c str> {
         let ended = self.nodes.lives.iter().filter(|(_, life)| !life.phase.is_open());
-        let is_doubtful = |node: &&str| {
-            !self.nodes.log_age.has_seen(node)
-                && !self.nodes.is_distrusted(node)
+        ended.map(|(node, _)| node.as_str()).filter(move |node| {
+            self.nodes.epoch.is_awaited(node)
+                && status::option(self.cib, "startup-fencing").and_then(boolean) != Some(false)
                 && !self.nodes.is_remote(node)
                 && status::node_id(self.cib, node).is_some()
                 && self.is_guarded(node)
-        };
-        ended.map(|(node, _)| node.as_str()).filter(is_doubtful).collect()
+        })
     }
 
     /// Why a node has to stay in the configuration; `None` if no service can be running there.

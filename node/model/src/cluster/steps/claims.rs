@@ -1,4 +1,4 @@
-//! Claims the actions that an entry has made due, and doubts a node whose journal differs from the log.
+//! Claims the actions that an entry has made due, and doubts a node whose journal may differ from the log.
 
 use crate::cluster::event::What;
 use crate::cluster::migrations::traces::sent_from;
@@ -64,9 +64,11 @@ impl Cluster {
         let record = record.ok_or(Refusal::Superseded)?;
         let has_gone_back = progress.reported < record.applied;
         if is_behind {
-            record.applied = record.applied.max(progress.reported);
+            record.applied = record.applied.max(progress.reported).max(progress.acknowledged);
             self.nodes.latest_services.insert(node.to_owned(), record.applied);
         }
+        let seen = if is_behind { progress.plan } else { 0 };
+        self.nodes.epoch.meet(node, self.plans.planned.max(seen));
         if has_gone_back {
             let known = self.occupancy().known_services(node).into_iter();
             services.extend(known.filter(|(name, _)| self.claims.ledger.get(name, node).is_some()));
@@ -80,7 +82,7 @@ impl Cluster {
         }
         self.nodes.settle_marks(&mut self.cib, node, &services);
         status::bump(&mut self.cib.xml, "num_updates");
-        self.interrupt(&format!("the journal of {node} differs from the log"), news);
+        self.interrupt(&format!("the journal of {node} may differ from the log"), news);
         self.give_up_on(node, news);
         Ok(())
     }

@@ -40,10 +40,6 @@ impl Cluster {
                 self.live(&node, &life::Event::Spare { tenant, spared })?;
                 Ok(())
             }
-            NodeNews::Located { process, machine } => {
-                self.live(&node, &life::Event::Located { process, machine })?;
-                Ok(())
-            }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
             NodeNews::Doubt { tenant, progress, services } => {
                 self.doubt_node(&node, tenant, progress, services, news)
@@ -59,7 +55,6 @@ impl Cluster {
     ) -> Result<(), Refusal> {
         match command {
             Command::Lead { controller, term } => {
-                self.detect_force(term, news);
                 self.leadership = Some(Leadership { controller, term });
                 let root = self.cib.root();
                 self.cib.xml.set_attr(root, "have-quorum", "1");
@@ -102,8 +97,12 @@ impl Cluster {
             Command::Plan { transition, utc_offset } => {
                 self.plan(transition, utc_offset, Vec::new(), news)
             }
-            Command::Overtake { transition, utc_offset, term, under_way } => {
-                self.plan(transition, utc_offset, self.carried_with(term, &under_way)?, news)
+            Command::Overtake { transition, utc_offset, under_way } => {
+                self.plan(transition, utc_offset, self.carried_with(&under_way)?, news)
+            }
+            Command::BeginEpoch { cause } => {
+                self.begin_epoch(&cause, news);
+                Ok(())
             }
             Command::Digest { transition, controller, incarnation, build, digest } => {
                 let reported = Reported { incarnation, build, digest };

@@ -52,7 +52,7 @@ impl Cluster {
             Err(life::Refusal::IsUp) => return Err(NotFenced::IsUp),
             Err(_) => return Err(NotFenced::Late),
         };
-        self.nodes.log_age.trust(node);
+        self.nodes.epoch.excuse(node);
         if may_stay_on {
             self.migrations.keep_strays(&self.claims.ledger, node);
         }

@@ -47,10 +47,12 @@ impl Cluster {
         // If the node has restarted since, it may be lost again. This result does not say whether it can be fenced then.
         let is_back =
             self.nodes.lives.get(target).is_some_and(|life| order.transition <= life.joined_after);
+        // The target stands in for the reporter of a reset.
+        let reporter = Some(by).filter(|by| *by != target);
         let is_late = is_back
             || succeeded
                 && is_switching_off(action)
-                && (self.nodes.log_age.may_lack_return(order)
+                && (self.nodes.epoch.may_be_stale(reporter, order.transition)
                     || may_be_undone(&self.cib, &self.plans, target, order, &outcome.reason));
         if succeeded
             && !is_late

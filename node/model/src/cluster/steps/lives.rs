@@ -8,7 +8,6 @@ use crate::cluster::event::What;
 use crate::cluster::fencing::requests::show_request_to_engine;
 use crate::cluster::life::{self, Event, Phase};
 use crate::cluster::nodes::locks::locks_on;
-use crate::cluster::nodes::old_log::Sighting;
 use crate::cluster::nodes::{hidden_attributes, unsteady};
 use crate::cluster::plans::policy::Reached;
 use crate::cluster::plans::transition::Transition;
@@ -44,10 +43,6 @@ impl Cluster {
             // Its life has named no tenure so far.
             self.suspect_unknown(&node, services, news);
             return Ok(());
-        }
-        if !self.nodes.is_remote(&node) {
-            let sighting = if is_new_process { Sighting::Restarted } else { Sighting::Other };
-            self.nodes.sight(&node, sighting);
         }
         let is_new_tenure = before.is_none_or(|before| before.count != life.count);
         self.nodes.list_node(&mut self.cib, &node, tenant, acknowledged, news);
@@ -97,6 +92,9 @@ impl Cluster {
 
     /// Forgets what the last tenure did, so that the node is probed.
     fn begin_tenure(&mut self, node: &str, services: &Services, news: &mut Vec<What>) {
+        if self.nodes.epoch.is_stranger(node) {
+            self.nodes.epoch.meet(node, self.plans.planned);
+        }
         self.fencing.count_restart(&self.cib, &self.plans, node);
         self.reset_tickets_of(node);
         self.migrations.forget_strays(node);

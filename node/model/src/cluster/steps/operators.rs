@@ -7,7 +7,6 @@ use crate::cluster::command::TicketChange;
 use crate::cluster::event::What;
 use crate::cluster::fencing::records::{CONFIRMED, FencingRecord};
 use crate::cluster::life::Target;
-use crate::cluster::nodes::old_log::Sighting;
 use crate::cluster::refusal::Refusal;
 use crate::cluster::status::{self, ticket};
 
@@ -63,7 +62,7 @@ impl Cluster {
         }
         self.fencing.history.add(fencing);
         status::bump(&mut self.cib.xml, "num_updates");
-        self.nodes.sight(&node, Sighting::Other);
+        self.nodes.epoch.find_off(&node, self.plans.planned);
         self.interrupt(&format!("{node} was switched off"), news);
     }
 
@@ -148,7 +147,7 @@ impl Cluster {
                 self.advance(news);
             }
             _ => {
-                self.nodes.sight(&node, Sighting::Other);
+                self.nodes.epoch.find_off(&node, self.plans.planned);
                 self.interrupt(&format!("{node} is confirmed to be down"), news);
             }
         }

@@ -32,16 +32,12 @@ use crate::orders::tenure::MAX_SKIP;
 const STALE_BYTES: RangeInclusive<usize> = 256 << 10..=4 << 20;
 
 impl Cluster {
-    /// What the next plan takes along, if the leader of `term` has found these orders under way.
+    /// What the next plan takes along, if these orders are under way.
     pub(in crate::cluster) fn carried_with(
         &self,
-        term: u64,
         under_way: &[Running],
     ) -> Result<Vec<Carried>, Refusal> {
-        // A later leader may have given other orders.
-        let is_current = self.leadership.is_some_and(|leadership| leadership.term == term)
-            && under_way.iter().all(|running| self.plans.can_carry(running.key));
-        if !is_current {
+        if !under_way.iter().all(|running| self.plans.can_carry(running.key)) {
             return Err(Refusal::Superseded);
         }
         let latest = self.plans.transition.as_ref();
@@ -80,7 +76,7 @@ impl Cluster {
             return Err(Refusal::Superseded);
         }
         let reason = self.plans.begin_next(number);
-        self.nodes.log_age.settle();
+        self.nodes.epoch.end_waits();
         self.claims.withdraw_unsent_claims(
             &self.nodes,
             &carried.iter().filter_map(|it| Some(it.running?.key)).collect(),

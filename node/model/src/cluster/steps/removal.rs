@@ -55,7 +55,7 @@ impl Cluster {
         self.migrations.forget_strays(node);
         self.nodes.records.remove(node);
         self.nodes.lives.remove(node);
-        self.nodes.log_age.trust(node);
+        self.nodes.epoch.forget(node);
         self.nodes.latest_services.remove(node);
         self.fencing.failures.remove(node);
         self.fencing.loops.forget(node);

@@ -82,12 +82,16 @@ impl Controller {
         let mut causes = vec![if needs_full_round { Cause::Other } else { Cause::Nothing }];
         if needs_full_round && !self.is_set_aside(None, now, decisions) {
             decisions.has_changes |= decisions.entry.raise_level(&mut self.cluster);
+            self.begin_due_epoch(now, decisions);
             self.compare_greetings();
         }
         causes.extend(news.iter().map(|it| self.decide(now, it.clone(), decisions)));
         for _ in 0..MAX_ROUNDS {
             if self.is_set_aside(None, now, decisions) {
                 return;
+            }
+            if causes.contains(&Cause::Other) {
+                self.begin_due_epoch(now, decisions);
             }
             let mut effects = Vec::new();
             self.lead(now, &std::mem::take(&mut causes), &mut effects);
@@ -103,6 +107,13 @@ impl Controller {
             }
         }
         decisions.is_unfinished = !causes.is_empty() || self.cluster.has_uncommitted_plan();
+    }
+
+    /// Comes before all else that could trust the log. A full round has to follow.
+    fn begin_due_epoch(&mut self, now: Moment, decisions: &mut Decisions) {
+        if let Some(cause) = self.due_epoch() {
+            self.decide(now, Submission::new(now.at, Command::BeginEpoch { cause }), decisions);
+        }
     }
 
     /// Decides about one command. Returns what that means for the next round.
@@ -150,7 +161,7 @@ impl Controller {
         let Some(leading) = &mut self.leading else { return Cause::Other };
         leading.repeats.applied(&command, &applied.events, &self.cluster, now_ms);
         leading.recoveries.applied(&applied.events, &self.cluster, now_ms);
-        leading.applied(&command, now_ms);
+        leading.applied(&command, &self.cluster, now_ms);
         let Command::Report { node, report, .. } = &command else { return Cause::Other };
         let counts = applied.outcome.is_ok() && !self.cluster.is_other_order(node, report);
         let cause = if counts { leading.ended(report) } else { Cause::Other };

@@ -1,4 +1,4 @@
-//! Doubts a whole node if the journal of its executor differs from the log.
+//! Doubts a whole node if the journal of its executor may differ from the log.
 //!
 //! That happens if either was put back to a snapshot, or if the cluster has gone on without proof.
 
@@ -38,8 +38,10 @@ impl Following {
 
     /// The command that doubts the node, once its executor has joined.
     pub(super) fn doubt(&self, cluster: &Cluster, peer: &Peer) -> Option<Command> {
-        let differs = self.greeting == Greeting::Differs || self.is_ahead(cluster, &peer.executor);
-        if !differs || !knows(cluster, &peer.executor) {
+        let may_differ = self.greeting == Greeting::Differs
+            || self.is_ahead(cluster, &peer.executor)
+            || cluster.nodes.epoch.is_stranger(&peer.executor.node);
+        if !may_differ || !knows(cluster, &peer.executor) {
             return None;
         }
         let services = self.services.clone()?;
@@ -52,7 +54,7 @@ impl Leading {
     /// Skipped reports end no order, so the executor of a doubted node names its orders again.
     pub(super) fn doubted(&mut self, node: &str, now_ms: u64) {
         let Some(following) = self.nodes.get_mut(node) else { return };
-        (following.greeting, following.is_caught_up_with) = (Greeting::Agreed, true);
+        following.greeting = Greeting::Agreed;
         (following.proposed_change, following.has_stood) = (false, false);
         following.request_reports_again(now_ms);
         self.open_orders.retain(|_, order| order.node != node);

@@ -127,13 +127,14 @@ impl Controller {
             && self.knows_all_orders(leading)
             && self.node_ahead(leading, now).is_none()
             && !self.is_joining(now)
-            && self.doubtful_absences().is_empty()
+            && self.due_epoch().is_none()
+            && self.cluster.occupancy().doubtful_absences().next().is_none()
             && now.monotonic_ms >= leading.changed_at_ms.saturating_add(delay_ms())
     }
 
     /// The command for the next plan; `None` if that has to wait for actions.
     fn next_plan(&self, leading: &Leading, now: Moment) -> Option<Command> {
-        let (transition, utc_offset) = (leading.next_number(&self.cluster), now.utc_offset);
+        let (transition, utc_offset) = (self.cluster.next_plan_number(), now.utc_offset);
         let present = self.cluster.transition();
         let spans: Vec<_> = leading.spans(self.patience_ms()).collect();
         if spans.is_empty() && present.is_none_or(Transition::is_over) {
@@ -147,7 +148,7 @@ impl Controller {
             && spans.iter().all(|(key, _)| self.can_overtake(*key));
         may_overtake.then(|| {
             let under_way = spans.into_iter().map(|(key, span)| running(key, span, now)).collect();
-            Command::Overtake { transition, utc_offset, term: self.term, under_way }
+            Command::Overtake { transition, utc_offset, under_way }
         })
     }
 
