@@ -20,7 +20,7 @@ use lockstep_fuzz::words::CIB;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::{Command, Submission, VERSION};
 use lockstep_model::cluster::import::{Import, Verdict};
-use lockstep_model::cluster::snapshot::compress;
+use lockstep_model::cluster::store::snapshot::compress;
 use lockstep_model::policy::Engine;
 use lockstep_node::cli::fuzzing;
 

@@ -13,7 +13,7 @@ use lockstep_fuzz::commands::AnyCommand;
 use lockstep_fuzz::draft::{self, Draft, Edit};
 use lockstep_fuzz::few;
 use lockstep_model::cluster::command::{Command, Submission, VERSION};
-use lockstep_model::cluster::snapshot::compress;
+use lockstep_model::cluster::store::snapshot::compress;
 use lockstep_model::cluster::store::{Entry, Record};
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::policy::Engine;

@@ -5,8 +5,8 @@ use lockstep_model::cluster::command::{
     Cleanup, CleanupOperation, Command, Epoch, EpochCause, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
     RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
-use lockstep_model::cluster::life::Spared;
-use lockstep_model::cluster::plans::action::is_switching_off;
+use lockstep_model::cluster::safety::life::Spared;
+use lockstep_model::cluster::plan::action::is_switching_off;
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
 use lockstep_model::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};

@@ -19,7 +19,7 @@ use std::sync::{Arc, LazyLock};
 use clap::{CommandFactory, Parser, Subcommand};
 use lockstep_base::exit::Exit;
 use lockstep_model::cluster::command::VERSION as LEVEL;
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::policy::Replanner;
 
 use commands::{

@@ -5,34 +5,31 @@
 //! connections and timers, is in [`crate::controller`].
 //!
 //! Six parts own most of that state, and each only uses those before it: [`Cib`], [`Plans`], [`Nodes`], [`Migrations`],
-//! [`Fencing`] and [`Claims`]. [`occupancy`] reads from them what may run on a node. The [`steps`] of a command change
-//! several parts at once.
+//! [`Fencing`] and [`Claims`]. They rest on the rules in [`safety`]. [`occupancy`] reads from them what may run on a
+//! node. The steps in [`decide`] change several parts at once.
 
 pub mod changelog;
 mod cib;
 mod claims;
 pub mod command;
-mod epoch;
+mod decide;
 pub mod event;
 pub mod fencing;
 pub mod import;
 mod interface;
 mod invariants;
-mod ledger;
-pub mod life;
 pub mod migrations;
 pub mod nodes;
 mod occupancy;
 pub mod panics;
-pub mod plans;
+pub mod plan;
 pub mod queries;
 mod refusal;
 pub mod rollout;
 pub mod rotation;
+pub mod safety;
 pub mod sandbox;
-pub mod snapshot;
 pub mod status;
-mod steps;
 pub mod store;
 pub mod testing;
 #[cfg(test)]
@@ -49,26 +46,26 @@ use bincode::{Decode, Encode};
 use self::changelog::{Changelog, Messages};
 use self::cib::Cib;
 use self::claims::Claims;
-use self::command::{Command, ControllerId, Submission};
+use self::command::ControllerId;
 use self::event::Event;
 use self::fencing::Fencing;
 use self::migrations::Migrations;
 use self::nodes::Nodes;
 use self::panics::Panics;
-use self::plans::Plans;
-use self::plans::policy::{Digest, Policy};
-use self::plans::transition::Transition;
+use self::plan::Plans;
+use self::plan::policy::{Digest, Policy};
+use self::plan::transition::Transition;
 use self::rollout::Rollout;
 use self::rotation::Rotation;
 use self::store::Cursor;
 use self::tickets::Holders;
 use self::versions::Versions;
 
+pub use decide::configuration::{as_patch, is_in_force};
 pub use nodes::NodeRecord;
 pub use queries::pending::PendingAction;
 pub use refusal::Refusal;
 pub use status::{attributes, base_name, failures, recurring};
-pub use steps::configuration::{as_patch, is_in_force};
 
 /// The leading controller and its term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -147,25 +144,6 @@ impl Cluster {
         self.index = index;
         self.voters = voters.len();
         self.versions.set_voters(voters);
-    }
-
-    /// Decides about a command whose entry has this index.
-    pub fn apply(&mut self, index: u64, submission: Submission) -> Applied {
-        let Submission { at, signature, command, .. } = submission;
-        self.index = index;
-        let mut happened = Vec::new();
-        // A rolling restart changes something without an event.
-        let is_silent = matches!(command, Command::Rollout { .. });
-        let outcome = self.take_command(at, command, &mut happened);
-        self.complete_removals(&mut happened);
-        self.claim_due_actions(&mut happened);
-        self.note_watchdogs();
-        self.compact_cib_if_due();
-        if outcome.is_ok() && (is_silent || !happened.is_empty()) {
-            self.sign(signature, &mut happened);
-        }
-        let event = |what| Event { index, at: self.cib.time, what };
-        Applied { outcome, events: happened.into_iter().map(event).collect() }
     }
 }
 

@@ -5,48 +5,33 @@
 //!
 //! - announces itself to every executor, and learns which orders are under way there;
 //! - decides about commands, and about what it observes: nodes that come and go, results, actions without a result.
-//!   It does so [on a draft](drafting), and proposes the changes;
+//!   It does so [on a draft](lead::drafting), and proposes the changes;
 //! - dispatches ready actions with its term. The graph and its progress are replicated, so a new leader sends all ready
 //!   and unconfirmed actions of the *same* graph again, and executors answer with the results of those that they have
 //!   already done;
 //! - makes the next plan when one is due. That plan takes the actions along that are still under way.
 
 mod absence;
+pub mod alone;
 mod announcements;
 pub mod assignment;
 mod boot_grace;
 #[cfg(test)]
 mod changed_agent_tests;
-mod connections;
-mod delays;
 mod departure;
-mod disk_guard;
-mod dispatch;
-mod drafting;
 mod ending_executors;
 #[cfg(test)]
 mod engine_tests;
 pub mod fencing;
 pub mod forecast;
-mod founding;
-mod guard;
 pub mod health;
-mod hold_ups;
 mod invariants;
-mod leading;
-mod limits;
+mod lead;
 mod namesakes;
-mod open_orders;
-mod overdue;
 mod own_tenure;
-mod quorum_lost;
-mod repeats;
-mod round;
-pub mod self_fencing;
 mod sign_offs;
 mod submissions;
 mod suspension;
-mod take_over;
 pub mod testing;
 #[cfg(test)]
 mod tests;
@@ -61,8 +46,8 @@ use lockstep_base::moment::Moment;
 use crate::cluster::command::{Command, ControllerId, RequestId, Submission, VERSION};
 use crate::cluster::event::{Event, What};
 use crate::cluster::fencing::news::FencingNews;
-use crate::cluster::plans::policy::Policy;
-use crate::cluster::snapshot::SnapshotError;
+use crate::cluster::plan::policy::Policy;
+use crate::cluster::store::snapshot::SnapshotError;
 use crate::cluster::store::{Committed, Outcome, Record, StoreError};
 use crate::cluster::{self, Cluster, status};
 use crate::executor::tenancy::{Host, Tenancy};
@@ -72,7 +57,6 @@ use absence::Absence;
 use announcements::Soundings;
 use boot_grace::FollowedTerms;
 use departure::Leaving;
-use drafting::Drafting;
 use ending_executors::Restarts;
 use fencing::last_vote::Postponed;
 use fencing::late_effects::LateEffects;
@@ -80,32 +64,33 @@ use fencing::resets::Countdowns;
 use fencing::retry::Retries;
 use fencing::succession::Succession;
 use health::{Health, Measured, Observations};
-use leading::Leading;
+use lead::Leading;
+use lead::drafting::Drafting;
+use lead::round::Cause;
 use namesakes::Namesake;
 use own_tenure::OwnTenure;
-use round::Cause;
 use sign_offs::PendingSignOff;
 
 pub use absence::{PowerQuery, PowerStatus};
+pub use alone::disk_guard::{DiskAct, DiskGuard, Promise};
+pub use alone::guard::{Guard, GuardAct};
+use alone::quorum_lost::QuorumLost;
+pub use alone::quorum_lost::foresight::{PolicyEffect, foresee_policy};
+pub use alone::quorum_lost::{Changed, Patience, WithoutQuorum};
+pub use alone::take_over::Outlook;
+pub use alone::take_over::{Basis, ByHand, TakeOverAnswer};
+pub use alone::take_over::{CONFIRMATION_MS, NOT_SWITCHED_OFF};
 pub use departure::EXECUTOR_ENDS_MS;
 pub use departure::{Awaited, Departure};
-pub use disk_guard::{DiskAct, DiskGuard, Promise};
-pub use dispatch::{SandboxDispatch, SandboxOrder, Wait};
-pub use drafting::Interceptor;
 pub use fencing::halves;
-pub use guard::{Guard, GuardAct};
-pub use hold_ups::HoldUp;
-pub use leading::arrivals::Exclusion;
-pub use leading::planning::Unready;
-pub use overdue::Overdue;
+pub use lead::arrivals::Exclusion;
+pub use lead::dispatch::{SandboxDispatch, SandboxOrder, Wait};
+pub use lead::drafting::Interceptor;
+pub use lead::hold_ups::HoldUp;
+pub use lead::overdue::Overdue;
+pub use lead::planning::Unready;
+pub use lead::repeats::Repeated;
 pub use own_tenure::Halt;
-use quorum_lost::QuorumLost;
-pub use quorum_lost::foresight::{PolicyEffect, foresee_policy};
-pub use quorum_lost::{Changed, Patience, WithoutQuorum};
-pub use repeats::Repeated;
-pub use take_over::Outlook;
-pub use take_over::{Basis, ByHand, TakeOverAnswer};
-pub use take_over::{CONFIRMATION_MS, NOT_SWITCHED_OFF};
 
 /// Pause before a digest or a version is reported again if it is not in the log yet, in
 /// milliseconds.
@@ -333,7 +318,7 @@ impl Peer {
 pub struct Controller {
     settings: Settings,
     policy: Arc<dyn Policy>,
-    /// The committed state. While the leader [decides](drafting), its draft stands here instead.
+    /// The committed state. While the leader [decides](lead::drafting), its draft stands here instead.
     cluster: Cluster,
     /// Time of its first step.
     started_ms: Option<u64>,
@@ -351,7 +336,7 @@ pub struct Controller {
     peers: BTreeMap<String, Peer>,
     nodes_by_connection: BTreeMap<ConnectionId, String>,
     /// The last reported capacities of machines.
-    capacities: limits::Capacities,
+    capacities: lead::limits::Capacities,
     /// Additional machines that claim to be one of these nodes.
     namesakes: Vec<Namesake>,
     /// The executors whose connections have ended, by node.
@@ -384,7 +369,7 @@ pub struct Controller {
     /// Commands about nodes that were switched off without a quorum. They are proposed once this
     /// controller leads.
     switched_off: Vec<Command>,
-    aimed_at: take_over::AimedAt,
+    aimed_at: alone::take_over::AimedAt,
     /// The nodes whose controllers vote, if the shell has named them.
     voting_nodes: BTreeSet<String>,
     /// The index of the latest take-over by force that the group has told of, or 0.
@@ -419,7 +404,7 @@ impl Controller {
             requests: BTreeMap::new(),
             peers: BTreeMap::new(),
             nodes_by_connection: BTreeMap::new(),
-            capacities: limits::Capacities::default(),
+            capacities: lead::limits::Capacities::default(),
             namesakes: Vec::new(),
             absences: BTreeMap::new(),
             followed: FollowedTerms::default(),

@@ -24,8 +24,8 @@ use lockstep_engine::record::{OperationResult, record_fencing, record_operation}
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Input, Planner, encode, plan};
 
-use crate::cluster::plans::policy::{ActionResult, Planned, Policy, Reached, guarded};
-use crate::cluster::plans::prospects::Prospects;
+use crate::cluster::plan::policy::{ActionResult, Planned, Policy, Reached, guarded};
+use crate::cluster::plan::prospects::Prospects;
 use crate::cluster::status;
 
 pub use admission::outside_own_schema;

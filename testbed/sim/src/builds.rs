@@ -11,8 +11,8 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::Command;
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
-use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plan::prospects::Prospects;
 
 use super::Simulation;
 use super::mode::Setup;

@@ -11,8 +11,8 @@ use lockstep_engine::graph::{Graph, GraphAction, GraphActionKind, NodeRef, Synap
 use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::action::{is_on_connection, meta};
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plan::action::{is_on_connection, meta};
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy, Reached};
 use lockstep_model::policy::Engine;
 
 use super::Simulation;

@@ -9,8 +9,8 @@ use lockstep_engine::encode;
 use lockstep_engine::graph::{Graph, GraphAction};
 use lockstep_engine::parse::{Document, Rewriter};
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
-use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plan::prospects::Prospects;
 use lockstep_model::policy::{Engine, Replanner};
 
 use super::bugs::Bug;

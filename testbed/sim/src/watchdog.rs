@@ -5,7 +5,7 @@
 use lockstep_consensus::group::Input as GroupInput;
 use lockstep_consensus::random::Random;
 use lockstep_model::cluster::command::Submission;
-use lockstep_model::controller::self_fencing::{self, Device as _, Source};
+use lockstep_model::controller::alone::self_fencing::{self, Device as _, Source};
 use lockstep_model::controller::{Controller, Guard, WithoutQuorum};
 
 use super::bugs::Bug;

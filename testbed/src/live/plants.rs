@@ -17,7 +17,7 @@ use lockstep_base::clock::Clock;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::{Date, Timestamp};
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy};
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy};
 use lockstep_node::cli;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

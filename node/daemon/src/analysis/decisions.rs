@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Input, plan};
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 use serde::Serialize;
 
 use crate::api::types::{PlannedAction, PlannedGraph};

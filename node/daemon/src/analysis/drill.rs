@@ -37,7 +37,7 @@ pub use scenario::{AgentFailure, Fault, TimedFault};
 
 use lockstep_model::checks;
 use lockstep_model::cluster::Refusal;
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 use lockstep_model::cluster::sandbox::{self, Sandbox};
 use lockstep_model::cluster::status;
 use lockstep_model::cluster::view::Role;

@@ -42,7 +42,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Cluster, Decided, Severity};
 use lockstep_model::cluster::fencing::records::FencingRecord;
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 use lockstep_model::command_line::CommandLine;
 
 use crate::api::types::{TroubleText, severity_text};

@@ -16,7 +16,7 @@ use lockstep_engine::Cluster;
 use lockstep_engine::explain::{Explainer, Measure, Proposal, Remedy};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::action::expected_code;
+use lockstep_model::cluster::plan::action::expected_code;
 use lockstep_model::cluster::sandbox::Sandbox;
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::controller::SandboxDispatch;

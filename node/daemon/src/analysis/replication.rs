@@ -19,7 +19,7 @@ use lockstep_engine::state::State;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, duration_ms};
 use lockstep_model::cluster::base_name;
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 use lockstep_model::edit;
 use lockstep_model::known_agents::{Fact, facts};
 use lockstep_model::policy::next_nodes;

@@ -34,7 +34,7 @@ use lockstep_consensus::runtime::{self, RuntimeConfig};
 use lockstep_consensus::tls::port::{Connections, Entrance, Port};
 use lockstep_consensus::tls::{Credentials, PEERS};
 use lockstep_consensus::transport::{Peering, RejectedConnections};
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::controller::{Controller, Halt, Patience, Settings};
 use lockstep_model::orders::tenure::Reaction;
 use tokio::net::TcpListener;

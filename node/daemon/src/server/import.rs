@@ -11,7 +11,7 @@ use lockstep_consensus::runtime::{Event, FatalError, Handle};
 use lockstep_consensus::types::{EntryKind, Members, Role, RoleChange};
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::import::{self, Import, ImportError, OldLog, Verdict};
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::cluster::store::Record;
 use tokio::sync::mpsc;
 

@@ -15,9 +15,9 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
 use super::event::What;
-use super::plans::action::expected_code;
-use super::plans::policy::{ActionResult, Planned, Policy, guarded};
-use super::plans::prospects::Prospects;
+use super::plan::action::expected_code;
+use super::plan::policy::{ActionResult, Planned, Policy, guarded};
+use super::plan::prospects::Prospects;
 use super::status::{self, TransitionKey};
 use crate::orders::{OrderKey, Outcome};
 

@@ -1,4 +1,4 @@
-//! Claims each start, promotion and migration in the [ledger](super::ledger), as soon as it is due.
+//! Claims each start, promotion and migration in the [ledger](super::safety::ledger), as soon as it is due.
 //!
 //! That happens in the entry that makes the action due, so a claim costs no commit of its own. The leader only sends an
 //! action whose order the ledger covers. [`evidence`] feeds the ledger.
@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::task::Task;
 
-use super::ledger::{Ended, Ledger, Purpose, Request};
 use super::nodes::Nodes;
-use super::plans::Plans;
-use super::plans::action::{is_on_connection, meta};
-use super::plans::transition::Transition;
+use super::plan::Plans;
+use super::plan::action::{is_on_connection, meta};
+use super::plan::transition::Transition;
+use super::safety::ledger::{Ended, Ledger, Purpose, Request};
 use crate::orders::OrderKey;
 
 /// Where each service may run.

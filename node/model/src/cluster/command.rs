@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
-use super::life::Spared;
+use super::safety::life::Spared;
 use crate::edit::rename::Names;
 use crate::orders::tenure::{Progress, Services, SignOff, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};

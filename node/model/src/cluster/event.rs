@@ -5,7 +5,7 @@
 use bincode::{Decode, Encode};
 
 use super::command::ControllerId;
-use super::plans::policy::Digest;
+use super::plan::policy::Digest;
 use crate::orders::{OrderKey, Outcome, Status};
 
 /// Maximum length of an attribute's value in an event, in characters.

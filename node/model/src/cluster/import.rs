@@ -26,8 +26,8 @@ use lockstep_base::codec::{self, CodecError};
 use self::tail::{Replay, Step};
 use super::command::ControllerId;
 use super::event::Event;
-use super::plans::policy::{Digest, Policy};
-use super::snapshot::SnapshotError;
+use super::plan::policy::{Digest, Policy};
+use super::store::snapshot::SnapshotError;
 use super::{Cluster, digest_of};
 
 pub use commands::is_old_entry;

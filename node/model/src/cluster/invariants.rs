@@ -1,7 +1,7 @@
 //! Invariants of the replicated state between two log entries. The simulator checks them after each
 //! entry.
 
-use super::life::Phase;
+use super::safety::life::Phase;
 use super::{Cluster, status};
 
 impl Cluster {

@@ -19,7 +19,7 @@ use self::traces::{
 use super::cib::Cib;
 use super::event::What;
 use super::nodes::Nodes;
-use super::plans::Plans;
+use super::plan::Plans;
 
 /// What is known about migrations besides the histories.
 #[derive(Clone, Default)]

@@ -9,10 +9,10 @@ mod remote;
 mod services;
 
 use super::cib::Cib;
-use super::ledger::Ledger;
 use super::migrations::Migrations;
 use super::nodes::Nodes;
-use super::plans::Plans;
+use super::plan::Plans;
+use super::safety::ledger::Ledger;
 
 /// The parts of the state that tell what may run on a node.
 #[derive(Clone, Copy)]

@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use lockstep_base::codec;
 
 use super::command::{Command, Epoch};
-use super::plans::policy::Digest;
+use super::plan::policy::Digest;
 use super::{Cluster, digest_of, status};
 
 /// Upper bound on the panics that are kept.

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Cluster;
 use super::command::{ControllerId, Party, RotationStep};
-use super::plans::policy::Reached;
+use super::plan::policy::Reached;
 use super::refusal::Refusal;
 
 /// What all machines do next.

@@ -1,7 +1,7 @@
 //! Reads and edits the `status` section of the CIB.
 //!
 //! No other module knows the structure of its elements. Results of planned actions are written by
-//! the engine ([`super::plans::policy::Policy::record`]), and read here.
+//! the engine ([`super::plan::policy::Policy::record`]), and read here.
 
 pub mod attributes;
 mod configured;

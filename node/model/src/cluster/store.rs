@@ -8,25 +8,31 @@ mod index;
 mod patch;
 mod plans;
 mod record;
+pub mod snapshot;
 mod tables;
 #[cfg(test)]
 mod tests;
 
+use std::ops::RangeInclusive;
+
 use bincode::{Decode, Encode};
 use lockstep_engine::parse::Matches;
 
-use self::index::UNCOMMITTED;
+pub(super) use self::index::UNCOMMITTED;
 use self::patch::Patch;
 use self::plans::PlanChange;
 pub(super) use self::record::Cursor;
 use self::record::Read;
 pub use self::record::Record;
 use self::tables::TableChange;
-use super::command::{Command, FormatError, RequestId, Submission};
+use super::command::{FormatError, RequestId};
 use super::event::{Event, What};
 use super::fencing::news::FencingNews;
-use super::{Applied, Cluster, Refusal};
+use super::{Cluster, Refusal};
 use crate::orders::OrderKey;
+
+/// A CIB is compacted when it has more unused bytes than its text is long, but within these bounds.
+const STALE_BYTES: RangeInclusive<usize> = 256 << 10..=4 << 20;
 
 /// The changes that turn one state into another.
 #[derive(Debug, Default, PartialEq, Encode, Decode)]
@@ -40,9 +46,9 @@ struct Changes {
 #[derive(Debug, Default, PartialEq, Encode, Decode)]
 pub struct Entry {
     changes: Changes,
-    events: Vec<What>,
-    answers: Vec<Answer>,
-    fencing_news: Vec<FencingNews>,
+    pub(super) events: Vec<What>,
+    pub(super) answers: Vec<Answer>,
+    pub(super) fencing_news: Vec<FencingNews>,
 }
 
 /// The answer to a request.
@@ -85,32 +91,6 @@ pub enum StoreError {
 }
 
 impl Entry {
-    /// Decides about a command on a draft.
-    pub fn decide(&mut self, draft: &mut Cluster, submission: Submission) -> Applied {
-        let request = submission.request;
-        self.fencing_news.extend(FencingNews::of(submission.at, &submission.command));
-        let applied = draft.apply(UNCOMMITTED, submission);
-        self.events.extend(applied.events.iter().map(|event| event.what.clone()));
-        self.answers.extend(request.map(|request| (request, applied.outcome.clone())));
-        applied
-    }
-
-    /// Refuses a command whose decision has a bug. The later reports of a journal must not wait for it.
-    pub(crate) fn set_aside(&mut self, draft: &mut Cluster, submission: &Submission) {
-        if let Command::Report { node, journal, report } = &submission.command {
-            // A refusal says that it has been counted before.
-            let _ = draft.count_report(node, *journal, report);
-        }
-        self.answers.extend(submission.request.map(|request| (request, Err(Refusal::SetAside))));
-    }
-
-    /// Raises the level if the voters have changed so. Returns whether it has risen.
-    pub(crate) fn raise_level(&mut self, draft: &mut Cluster) -> bool {
-        let risen = draft.raise_level();
-        self.events.extend(risen.clone());
-        risen.is_some()
-    }
-
     /// Adds what the draft has changed. Returns the records for the log; none if there is nothing to say.
     pub fn seal(
         mut self,
@@ -178,5 +158,14 @@ impl Cluster {
         let events = events.into_iter().map(|what| self.event_of(what)).collect();
         let beyond_limit = ordered.into_iter().filter(|it| self.is_beyond_limit(*it)).collect();
         Ok(Outcome { events, answers, fencing_news, beyond_limit })
+    }
+
+    /// Frees the memory of removed elements, which each copy of the CIB would have, too. No byte of the state changes:
+    /// a controller that restores a snapshot also has other numbers for the elements.
+    pub(super) fn compact_cib_if_due(&mut self) {
+        let length = self.plans.history.records().next_back().map_or(0, |plan| plan.input.len());
+        if self.cib.stale_bytes() > length.clamp(*STALE_BYTES.start(), *STALE_BYTES.end()) {
+            self.cib.xml.compact();
+        }
     }
 }

@@ -13,9 +13,9 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::{Command, NodeNews, Submission, VERSION};
 use super::event::What;
-use super::plans::action::{instance, interval_ms, is_switching_off};
-use super::plans::policy::{ActionResult, Digest, Planned, Policy};
-use super::plans::transition::Transition;
+use super::plan::action::{instance, interval_ms, is_switching_off};
+use super::plan::policy::{ActionResult, Digest, Planned, Policy};
+use super::plan::transition::Transition;
 use super::store::{Committed, Entry, Record};
 use super::{Cluster, Refusal, digest_of, status};
 use crate::orders::tenure::{Services, Tenant, Tenure};
@@ -164,7 +164,7 @@ impl Policy for Scripted {
             cib.set_attr(entry, name, &value);
         }
         for name in ["migrate_source", "migrate_target"] {
-            if let Some(node) = super::plans::action::meta(action, name) {
+            if let Some(node) = super::plan::action::meta(action, name) {
                 cib.set_attr(entry, name, node);
             }
         }

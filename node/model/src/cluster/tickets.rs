@@ -19,7 +19,7 @@ use lockstep_engine::time::Timestamp;
 
 use super::command::TicketChange;
 use super::event::What;
-use super::plans::policy::guarded;
+use super::plan::policy::guarded;
 use super::{Cluster, status};
 use crate::edit::is_true;
 

@@ -11,7 +11,7 @@ use lockstep_engine::state::State;
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::boolean;
 
-use super::plans::policy::guarded;
+use super::plan::policy::guarded;
 use crate::edit;
 
 pub mod left_behind;

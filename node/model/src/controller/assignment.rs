@@ -7,7 +7,7 @@ use lockstep_engine::task::Task;
 
 use super::fencing;
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{instance, interval_ms, is_probe, meta, resource};
+use crate::cluster::plan::action::{instance, interval_ms, is_probe, meta, resource};
 use crate::cluster::status;
 use crate::completion;
 use crate::edit::{meta, update};

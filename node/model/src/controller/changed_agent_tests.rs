@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::testing::Sim;
 use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::event::What;
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::cluster::status;
 use crate::policy::Engine;
 

@@ -2,7 +2,7 @@
 //!
 //! With a quorum, the node asks for that by its attribute `shutdown`. The cluster then moves all services off the node,
 //! and orders its executor to leave. Without a quorum, the node stops its services and its executor itself
-//! ([`super::quorum_lost`]). After either, the watchdog is not needed any more.
+//! ([`super::alone::quorum_lost`]). After either, the watchdog is not needed any more.
 //!
 //! The controller then keeps voting for other nodes that leave. So the log of a cluster that stops as a whole knows
 //! that every node left in order, and no missing node has to be fenced after the next start.
@@ -15,7 +15,7 @@ use lockstep_base::moment::Moment;
 use super::{Controller, Effect, is_report_due, submit, tell};
 use crate::cluster::attributes::{self, SHUTDOWN};
 use crate::cluster::command::{Command, Lifetime};
-use crate::cluster::life::Life;
+use crate::cluster::safety::life::Life;
 use crate::cluster::{PendingAction, status};
 use crate::orders::tenure::Relation;
 use crate::orders::{Order, OrderKey, ToExecutor, Work};

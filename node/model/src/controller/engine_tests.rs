@@ -12,7 +12,7 @@ use super::testing::Sim;
 use crate::cluster::attributes;
 use crate::cluster::command::{Command, Lifetime};
 use crate::cluster::event::What;
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::edit::nvpairs;
 use crate::policy::Engine;
 

@@ -31,7 +31,7 @@ use super::assignment::Assignment;
 use crate::cluster::fencing::devices::{Configured, share_a_plug};
 use crate::cluster::fencing::topology::topology;
 use crate::cluster::nodes::unsteady::may_delay_orders;
-use crate::cluster::plans::action::parameter;
+use crate::cluster::plan::action::parameter;
 use crate::cluster::{Cluster, status};
 use crate::orders::{Attempt, Device, Fencing, Operation, TARGET, Work};
 use crate::sbd;
@@ -67,7 +67,7 @@ pub fn possible_calls(
     let devices = cluster.fence_devices();
     let mut calls = Vec::new();
     for target in targets {
-        let fencing = crate::cluster::plans::action::fencing(cluster.cib(), target);
+        let fencing = crate::cluster::plan::action::fencing(cluster.cib(), target);
         let mut chosen: Vec<String> = Vec::new();
         while chosen.len() < most {
             let is_free = |node: &str| {

@@ -12,7 +12,7 @@ pub use crate::orders::fence_agents::controls_access;
 use lockstep_base::text::listed;
 
 use crate::checks;
-use crate::cluster::plans::action;
+use crate::cluster::plan::action;
 use crate::cluster::view::is_in_maintenance;
 use crate::cluster::{Cluster, attributes, status, view};
 use crate::orders::{Attempt, Device, Operation, TARGET, Work};

@@ -8,7 +8,7 @@
 use lockstep_base::moment::Moment;
 
 use super::{Absence, Controller, Effect, Exclusion, Peer, tell};
-use crate::cluster::life::Refusal;
+use crate::cluster::safety::life::Refusal;
 use crate::orders::tenure::Dismissal;
 use crate::orders::{ConnectionId, ToExecutor};
 

@@ -13,10 +13,10 @@ use lockstep_base::moment::Moment;
 use super::{Controller, Effect, Settings, is_report_due, submit};
 use crate::cluster::command::{Command, NodeNews};
 use crate::cluster::event::What;
-use crate::cluster::life::{Life, Phase, Spared};
+use crate::cluster::safety::life::{Life, Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
-use crate::orders::tenure::{End, Reaction, Relation, Services, SignOff, Tenant, Tenure};
+use crate::orders::tenure::{End, Reaction, Services, SignOff, Tenant, Tenure};
 
 #[cfg(test)]
 mod tests;

@@ -22,7 +22,7 @@ use lockstep_engine::parse::Matches;
 use super::{Controller, Departure, Input, Settings};
 use crate::cluster::command::{Command, RequestId, Submission, VERSION};
 use crate::cluster::event::What;
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::cluster::store::Entry;
 use crate::cluster::testing::{Scripted, Step, graph};
 use crate::executor::{Executor, Record, StartRun};

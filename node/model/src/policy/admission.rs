@@ -12,7 +12,7 @@ use lockstep_engine::{Cluster, Diagnostic, Severity, Subject, places, verify};
 
 use super::values::wrong_values;
 use super::{FAILED, environment, fence_devices};
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::policy::guarded;
 use crate::cluster::status;
 use crate::edit;
 use crate::support::{self, Missing};

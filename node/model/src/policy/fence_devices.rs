@@ -11,7 +11,7 @@ use lockstep_engine::{Cluster, Diagnostic};
 use crate::cluster::fencing::devices::{self, Configured};
 use crate::cluster::fencing::self_fencing::configured_wait_ms;
 use crate::cluster::fencing::topology::{all_levels, devices_of, selects, topology};
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::policy::guarded;
 use crate::orders::Device;
 use crate::{completion, edit};
 

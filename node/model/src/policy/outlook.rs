@@ -13,9 +13,9 @@ use lockstep_engine::{Cluster, Input, plan};
 
 use super::Engine;
 use crate::cluster::nodes::unsteady::hindered;
-use crate::cluster::plans::follow_up::{FOLLOW_UPS, changes_placement};
-use crate::cluster::plans::policy::guarded;
-use crate::cluster::plans::prospects::{Course, Instance, Prospects};
+use crate::cluster::plan::follow_up::{FOLLOW_UPS, changes_placement};
+use crate::cluster::plan::policy::guarded;
+use crate::cluster::plan::prospects::{Course, Instance, Prospects};
 use crate::cluster::sandbox::Sandbox;
 
 /// Whether a few plans, if all their actions succeed, leave each service where the next plan wants it.

@@ -11,7 +11,7 @@ use lockstep_engine::value::boolean;
 
 use crate::cluster::fencing::requests::UNFORESEEN;
 use crate::cluster::fencing::self_fencing::{OFF_WITHIN, configured_wait_ms, is_switching_off};
-use crate::cluster::plans::action::{fencing, is_on};
+use crate::cluster::plan::action::{fencing, is_on};
 use crate::cluster::status::{self, attributes, fencing_request};
 use crate::edit;
 

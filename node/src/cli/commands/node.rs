@@ -16,7 +16,7 @@ use lockstep_base::exit::Exit;
 use lockstep_daemon::analysis::rollout::standby_refusal;
 use lockstep_daemon::api::client::Client;
 use lockstep_daemon::api::types::{AttributeRequest, LifetimeText};
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::operation::{Done, NodeState, Operation};
 
 use crate::cli::shared::arguments::Target;

@@ -9,7 +9,7 @@ use lockstep_base::{bounded, encoding};
 use lockstep_daemon::host::config::Timers;
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
-use lockstep_model::cluster::plans::policy::{Policy, Reached};
+use lockstep_model::cluster::plan::policy::{Policy, Reached};
 use lockstep_model::cluster::status;
 use lockstep_model::policy::{self, Engine};
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lockstep_daemon::analysis::assessment::Assessment;
 use lockstep_daemon::analysis::problems::Problem;
 use lockstep_model::cluster::Cluster;
-use lockstep_model::cluster::life::Phase;
+use lockstep_model::cluster::safety::life::Phase;
 
 use super::super::world::{MachineId, World};
 use super::STATUS_RULE;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lockstep_model::cluster::command::{Command, Submission};
-use lockstep_model::cluster::life::Phase;
+use lockstep_model::cluster::safety::life::Phase;
 use lockstep_model::cluster::status::{self, Offline};
 use lockstep_model::cluster::{Cluster, view};
 use lockstep_model::controller::Input;

@@ -7,7 +7,7 @@ use lockstep_engine::parse::Rewriter;
 use lockstep_engine::places;
 use lockstep_model::cluster::command::{Command, Submission};
 use lockstep_model::cluster::event::What;
-use lockstep_model::cluster::plans::orders::Order;
+use lockstep_model::cluster::plan::orders::Order;
 use lockstep_model::controller::Effect;
 use lockstep_model::orders::OrderKey;
 

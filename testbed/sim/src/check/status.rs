@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use lockstep_daemon::analysis::assessment::{Assessment, Knowledge};
 use lockstep_daemon::api::types::{NodeStatus, ResourceStatus};
-use lockstep_model::cluster::plans::action::meta;
+use lockstep_model::cluster::plan::action::meta;
 use lockstep_model::cluster::status::failed_stops;
 
 use super::super::agents::is_described_by;

@@ -1,7 +1,7 @@
 //! Checks that the time of plans is right once the clocks are.
 
 use lockstep_model::cluster::command::{Command, Lifetime};
-use lockstep_model::cluster::plans::transition::Transition;
+use lockstep_model::cluster::plan::transition::Transition;
 
 use super::super::world::{Event, Phase, World};
 use super::progress::RULE;

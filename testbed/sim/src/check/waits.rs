@@ -10,8 +10,8 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::places;
 use lockstep_engine::task::Task;
 use lockstep_model::cluster::event::What;
-use lockstep_model::cluster::plans::action::{ends_service, meta, resource};
-use lockstep_model::cluster::plans::transition::Transition;
+use lockstep_model::cluster::plan::action::{ends_service, meta, resource};
+use lockstep_model::cluster::plan::transition::Transition;
 use lockstep_model::controller::Effect;
 use lockstep_model::edit;
 

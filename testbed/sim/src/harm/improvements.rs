@@ -24,7 +24,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "overtaking",
         page: "start/concepts.md#while-an-action-is-slow",
-        source: "node/model/src/cluster/plans/transition/overtaking.rs",
+        source: "node/model/src/cluster/plan/transition/overtaking.rs",
         benefit: "a recovery does not wait for unrelated actions",
         harm: "a service is placed before a slow action has ended, and moves again afterwards",
         switch: NONE,
@@ -33,7 +33,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "follow-up plans",
         page: "pacemaker/differences.md#differences-in-controllers",
-        source: "node/model/src/cluster/plans/follow_up.rs",
+        source: "node/model/src/cluster/plan/follow_up.rs",
         benefit: "the work that a plan leaves is done while the operator is watching",
         harm: "a move that the next event would have made needless",
         switch: NONE,
@@ -96,7 +96,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "restart pauses",
         page: "operate/half-broken.md#a-service-that-keeps-failing",
-        source: "node/model/src/controller/repeats.rs",
+        source: "node/model/src/controller/lead/repeats.rs",
         benefit: "a service that keeps crashing does not load its machine",
         harm: "it returns late, by the interval of its monitor or by 10 s",
         switch: WARN,
@@ -132,7 +132,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "the default stickiness",
         page: "operate/everyday.md",
-        source: "node/model/src/cluster/steps/configuration.rs",
+        source: "node/model/src/cluster/decide/configuration.rs",
         benefit: "a node that returns causes no second outage",
         harm: "the load stays uneven",
         switch: "`resource-stickiness=0`",
@@ -159,7 +159,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "pauses of repeated actions",
         page: "operate/troubleshooting.md#symptoms",
-        source: "node/model/src/controller/repeats.rs",
+        source: "node/model/src/controller/lead/repeats.rs",
         benefit: "an action that keeps failing does not flood the log",
         harm: "it succeeds up to a minute late",
         switch: NONE,
@@ -195,7 +195,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "the head start",
         page: "operate/two-nodes.md#which-machine-survives",
-        source: "node/model/src/controller/take_over/head_start.rs",
+        source: "node/model/src/controller/alone/take_over/head_start.rs",
         benefit: "two halves that lose contact do not switch each other off",
         harm: "the services of the first machine are recovered 5 s later, or 30 s in a cloud, unless a device proves that it is off",
         switch: "a delay for one of the machines",
@@ -258,7 +258,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "stopping workers",
         page: "operate/troubleshooting.md#when-quorum-is-lost",
-        source: "node/model/src/controller/quorum_lost/workers.rs",
+        source: "node/model/src/controller/alone/quorum_lost/workers.rs",
         benefit: "a worker in the minority stops its services before it is fenced",
         harm: "they also stop if the majority is dead, and nothing would have replaced them",
         switch: "`no-quorum-policy=freeze`",
@@ -384,7 +384,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "looking after a maintenance",
         page: "operate/everyday.md#work-on-a-service-by-hand",
-        source: "node/model/src/cluster/steps/handed_back.rs",
+        source: "node/model/src/cluster/decide/handed_back.rs",
         benefit: "a service that was moved by hand is not started a second time",
         harm: "its first start after the maintenance waits for its slowest probe",
         switch: NONE,
@@ -420,7 +420,7 @@ const IMPROVEMENTS: &[Improvement] = &[
     Improvement {
         name: "fencing from controllers",
         page: "operate/security.md#machines-without-a-controller",
-        source: "node/model/src/controller/dispatch/secrets.rs",
+        source: "node/model/src/controller/lead/dispatch/secrets.rs",
         benefit: "a worker learns no password from probes, checks and fencings that a controller can do",
         harm: "a device that only workers reach fails once on each controller first",
         switch: "a location constraint",

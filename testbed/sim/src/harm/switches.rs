@@ -8,8 +8,8 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::nodes::cure_policy::CurePolicy;
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
-use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plan::prospects::Prospects;
 use lockstep_model::edit;
 
 use super::story::Story;

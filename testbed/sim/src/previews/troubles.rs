@@ -1,6 +1,6 @@
 //! Makes a cluster sick or busy before an operation.
 
-use lockstep_model::cluster::life::Phase;
+use lockstep_model::cluster::safety::life::Phase;
 use lockstep_model::cluster::{Cluster, status};
 
 use super::reading::{Places, shown_places};

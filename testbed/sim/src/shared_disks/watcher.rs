@@ -1,7 +1,7 @@
 //! Gives each controller's self-fencing its shared disks, and checks what it promises.
 
 use lockstep_model::cluster::Cluster;
-use lockstep_model::controller::self_fencing::{self, Answer};
+use lockstep_model::controller::alone::self_fencing::{self, Answer};
 use lockstep_model::controller::{DiskGuard, Promise};
 use lockstep_model::sbd::{Announcement, Mailbox, Poll, Reading, Trouble};
 

@@ -11,7 +11,7 @@ use lockstep_daemon::api::types::{ProgressText, SavedPlanText};
 use lockstep_engine::graph::{GraphActionKind, Synapse};
 use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::policy::Engine;
 
 use super::story::Story;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::circles::{Graph, in_circles};
-use super::{files, is_of_tests, module_of, root};
+use super::{files, is_of_tests, is_upwards, module_of, root};
 
 #[test]
 fn the_methods_of_the_cluster_call_each_other_in_one_direction() {
@@ -18,9 +18,13 @@ fn the_methods_of_the_cluster_call_each_other_in_one_direction() {
     }
     let graph = graph(&texts);
     assert!(
-        graph["cluster/steps/commands"].contains("cluster/steps/results"),
+        graph["cluster/decide/commands"].contains("cluster/decide/results"),
         "the calls are no longer found"
     );
+    for (caller, called) in &graph {
+        let later = called.iter().find(|it| is_upwards(caller, it));
+        assert_eq!(later, None, "{caller} calls into a later folder");
+    }
     let found = in_circles(&graph);
     assert!(found.is_empty(), "move what these share below them:\n{}\n", found.join("\n"));
 }

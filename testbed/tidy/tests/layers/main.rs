@@ -13,7 +13,7 @@ mod uses;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tables::CRATES;
+use tables::{CRATES, DECIDING};
 use uses::Use;
 
 /// The code that does no I/O and reads no clock: the sources of a crate, and a folder in them.
@@ -64,6 +64,32 @@ struct Crate {
 fn each_module_uses_only_what_stands_before_it() {
     let faults: Vec<String> = CRATES.iter().flat_map(Crate::faults).collect();
     assert!(faults.is_empty(), "\n{}\n", faults.join("\n"));
+}
+
+#[test]
+fn the_folders_of_a_decision_use_only_those_below_them() {
+    let (sources, mut faults) = (root().join("node/model/src"), Vec::new());
+    for file in files(&sources, "rs") {
+        let module = module_of(file.strip_prefix(&sources).expect("a source"));
+        if !module.iter().any(|name| is_of_tests(name)) {
+            let text = fs::read_to_string(&file).expect("a source can be read");
+            let mut used = uses::of(&text, &module);
+            used.retain(|it| is_upwards(&module.join("/"), &it.path.join("/")));
+            faults.extend(used.iter().map(|it| format!("{}:{}", file.display(), it.line)));
+        }
+    }
+    assert!(
+        faults.is_empty(),
+        "these use a later folder of {DECIDING:?}:\n{}\n",
+        faults.join("\n")
+    );
+    assert!(is_upwards("cluster/store/patch", "cluster/decide"));
+}
+
+/// Whether both modules are in [`DECIDING`], and the second one is in a later folder.
+fn is_upwards(from: &str, to: &str) -> bool {
+    let place = |module| DECIDING.iter().position(|folder| Path::new(module).starts_with(folder));
+    place(from).zip(place(to)).is_some_and(|(from, to)| to > from)
 }
 
 #[test]

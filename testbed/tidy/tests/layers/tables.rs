@@ -12,6 +12,16 @@ pub(super) const CRATES: [Crate; 7] = [
     Crate { sources: "testbed/src", layers: TESTBED },
 ];
 
+/// The folders of the model that make a decision, from the ground up. Their parents only hold them together.
+pub(super) const DECIDING: [&str; 6] = [
+    "cluster/safety",
+    "cluster/plan",
+    "cluster/store",
+    "cluster/decide",
+    "controller/alone",
+    "controller/lead",
+];
+
 type Layers = &'static [(&'static str, &'static str)];
 
 const ENGINE: Layers = &[
@@ -99,20 +109,18 @@ const MODEL: Layers = &[
     ("sbd", "shared disks for fencing"),
     ("edit", "changes of configurations"),
     ("completion", "what resources get beyond their configuration"),
-    ("cluster/life", "whether anything may still run on a node"),
-    ("cluster/epoch", "what a log that may be old still trusts"),
-    ("cluster/ledger", "which service may run on which node"),
+    ("cluster/safety", "lives, claims and epochs"),
     ("cluster/command", "what can change the replicated state"),
     ("cluster/refusal", "why a command changes nothing"),
     ("cluster/status", "the CIB's status section"),
     ("cluster/versions", "the level of a group"),
-    ("cluster/plans/action", "one action of a graph"),
-    ("cluster/plans/prospects", "how well a plan provides for services"),
-    ("cluster/plans/policy", "the interface of the engine"),
+    ("cluster/plan/action", "one action of a graph"),
+    ("cluster/plan/prospects", "how well a plan provides for services"),
+    ("cluster/plan/policy", "the interface of the engine"),
     ("cluster/event", "what entries lead to"),
     ("cluster/view", "where services run, as the engine sees it"),
     ("cluster/cib", "the CIB with its time"),
-    ("cluster/plans", "plans and their progress"),
+    ("cluster/plan", "plans and their progress"),
     ("cluster/nodes", "nodes and their lives"),
     ("cluster/migrations", "services that may have moved"),
     ("cluster/fencing", "fencings and their devices"),

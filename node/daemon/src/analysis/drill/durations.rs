@@ -7,7 +7,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::places;
 use lockstep_engine::task::Task;
 use lockstep_model::cluster::event::{Event, What};
-use lockstep_model::cluster::plans::action::{is_on_connection, resource};
+use lockstep_model::cluster::plan::action::{is_on_connection, resource};
 use lockstep_model::cluster::{Cluster, base_name};
 use lockstep_model::controller::forecast::{FenceMethod, can_see_power};
 use lockstep_model::controller::health::Survey;

@@ -8,7 +8,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::rearrange::{Goal, Migration, rearrange};
 use lockstep_engine::time::Timestamp;
 use lockstep_engine::{Severity, constraint};
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 use lockstep_model::cluster::status;
 use lockstep_model::command_line::CommandLine;
 use lockstep_model::controller::fencing::NO_OPERATOR;

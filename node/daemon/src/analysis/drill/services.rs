@@ -12,7 +12,7 @@ use lockstep_engine::id::NodeId;
 use lockstep_engine::state::State;
 use lockstep_engine::task::Task;
 use lockstep_engine::value::boolean;
-use lockstep_model::cluster::plans::action::is_switching_off;
+use lockstep_model::cluster::plan::action::is_switching_off;
 use lockstep_model::cluster::view::Role;
 use lockstep_model::cluster::{Cluster, base_name};
 

@@ -10,7 +10,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::world::parameters::{current_digests, unfencing};
 use lockstep_engine::{Cluster, constraint, places};
 use lockstep_model::cluster::attributes;
-use lockstep_model::cluster::plans::policy::guarded;
+use lockstep_model::cluster::plan::policy::guarded;
 
 /// Replaces a digest of parameters that are no longer configured. It matches nothing.
 const OUTDATED: &str = "00000000000000000000000000000000";

@@ -6,7 +6,7 @@ use lockstep_engine::value::Score;
 use lockstep_model::cluster::event::{Event, What, cut_exit_reason};
 use lockstep_model::cluster::fencing::cause::{BeforeFencing, FencingCause};
 use lockstep_model::cluster::fencing::records::FencingRecord;
-use lockstep_model::cluster::plans::transition::{Progress, Transition};
+use lockstep_model::cluster::plan::transition::{Progress, Transition};
 use lockstep_model::cluster::rollout::Rollout;
 use lockstep_model::cluster::{Cluster, status};
 

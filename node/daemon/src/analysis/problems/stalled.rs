@@ -3,7 +3,7 @@
 use lockstep_base::text::listed;
 use lockstep_engine::Severity;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use lockstep_model::command_line::CommandLine;
 use lockstep_model::policy::Engine;
 

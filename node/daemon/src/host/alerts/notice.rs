@@ -4,7 +4,7 @@ use lockstep_engine::graph::GraphActionKind;
 use lockstep_engine::task::Task;
 use lockstep_engine::value::exit_text;
 use lockstep_model::cluster::event::{Event, What};
-use lockstep_model::cluster::plans::action::{expected_code, interval_ms, parameter};
+use lockstep_model::cluster::plan::action::{expected_code, interval_ms, parameter};
 use lockstep_model::cluster::{Cluster, recurring, status};
 use lockstep_model::orders::{OrderKey, Outcome, Status};
 use rustix::io::Errno;

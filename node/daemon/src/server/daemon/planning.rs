@@ -6,8 +6,8 @@ use std::sync::Arc;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
-use lockstep_model::cluster::plans::policy::{ActionResult, Planned, Policy, Reached};
-use lockstep_model::cluster::plans::prospects::Prospects;
+use lockstep_model::cluster::plan::policy::{ActionResult, Planned, Policy, Reached};
+use lockstep_model::cluster::plan::prospects::Prospects;
 
 use crate::host::priority::without_real_time;
 

@@ -15,7 +15,7 @@ use lockstep_consensus::runtime::{GroupStatus, Handle};
 use lockstep_consensus::types::{NodeId, Role};
 use lockstep_model::cluster::event::Event;
 use lockstep_model::cluster::import::{ImportError, OldLog};
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lockstep_model::cluster::event::{Event, What};
-use lockstep_model::cluster::plans::transition::Transition;
+use lockstep_model::cluster::plan::transition::Transition;
 
 use crate::api::types::FailureText;
 

@@ -11,7 +11,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::VERSION;
 use lockstep_model::cluster::event::short;
-use lockstep_model::cluster::plans::transition::{Progress, Transition};
+use lockstep_model::cluster::plan::transition::{Progress, Transition};
 use lockstep_model::cluster::versions::is_level_held;
 use lockstep_model::controller::health::Survey;
 use lockstep_model::controller::votes::{BeforeFencing, Promotion};

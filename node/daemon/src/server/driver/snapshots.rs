@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lockstep_consensus::runtime::Handle;
-use lockstep_model::cluster::snapshot::Frozen;
+use lockstep_model::cluster::store::snapshot::Frozen;
 
 /// Number of entries after which a snapshot of a small cluster is made.
 const ENTRIES: u64 = 5_000;

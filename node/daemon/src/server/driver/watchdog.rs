@@ -13,7 +13,7 @@ use std::path::Path;
 
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::command::Epoch;
-use lockstep_model::controller::self_fencing::{self, Source};
+use lockstep_model::controller::alone::self_fencing::{self, Source};
 use lockstep_model::controller::{DiskGuard, Guard};
 
 use self::device::Device;

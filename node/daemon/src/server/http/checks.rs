@@ -12,7 +12,7 @@ use lockstep_model::cluster::command::{Command, Epoch, Lifetime, RolloutStep};
 use lockstep_model::cluster::nodes::hidden_attributes;
 use lockstep_model::cluster::nodes::prerequisites::{self, CONDITIONS, Condition};
 use lockstep_model::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE, disk_mark};
-use lockstep_model::cluster::plans::transition::Progress;
+use lockstep_model::cluster::plan::transition::Progress;
 use lockstep_model::units;
 use lockstep_model::watching::{self, Watching};
 use serde::Serialize;

@@ -8,9 +8,9 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::time::Timestamp;
 use lockstep_model::cluster::Cluster;
 use lockstep_model::cluster::event::cut_exit_reason;
-use lockstep_model::cluster::plans::history::{Record, SavedPlan};
-use lockstep_model::cluster::plans::orders::Order;
-use lockstep_model::cluster::plans::transition::Progress;
+use lockstep_model::cluster::plan::history::{Record, SavedPlan};
+use lockstep_model::cluster::plan::orders::Order;
+use lockstep_model::cluster::plan::transition::Progress;
 use serde::Deserialize;
 use utoipa::IntoParams;
 

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use lockstep_engine::graph::{Graph, GraphActionKind, Synapse};
-use lockstep_model::cluster::plans::transition::Progress;
+use lockstep_model::cluster::plan::transition::Progress;
 
 use super::server::{problem, stopping};
 use crate::api::types::{PlannedAction, PlannedGraph};

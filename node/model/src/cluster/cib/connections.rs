@@ -6,7 +6,7 @@ use lockstep_engine::config::Role;
 use lockstep_engine::parse::{Document, ElementId};
 
 use super::Cib;
-use crate::cluster::plans::policy::Reached;
+use crate::cluster::plan::policy::Reached;
 use crate::cluster::status;
 use crate::edit;
 use crate::orders::OrderKey;

@@ -1,7 +1,7 @@
 //! What the ledger does with plans that would run a service twice.
 
 use crate::cluster::command::{Cleanup, Command, Lifetime, NodeNews};
-use crate::cluster::ledger::{Ledger, Purpose, Request, Role};
+use crate::cluster::safety::ledger::{Ledger, Purpose, Request, Role};
 use crate::cluster::status::Presence;
 use crate::cluster::testing::{Rig, Scripted, Step, graph, next_plan, probe, step};
 use crate::controller::testing::Sim;

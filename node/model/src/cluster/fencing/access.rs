@@ -14,8 +14,8 @@ use lockstep_engine::parse::Document;
 use super::devices::{Configured, fence_devices, may_outlive};
 use crate::cluster::cib::Cib;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::action::is_switching_off;
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::action::is_switching_off;
 use crate::cluster::status::attributes;
 use crate::orders::{Device, OrderKey, fence_agents};
 

@@ -7,7 +7,7 @@ use lockstep_engine::parse::{Document, Limits, SharedText};
 
 use super::records::FencingRecord;
 use crate::cluster::nodes::unsteady::{BY_HYPERVISOR, STALLED, UNWRITABLE};
-use crate::cluster::plans::Plans;
+use crate::cluster::plan::Plans;
 use crate::cluster::status::{self, attributes, base_name, fencing_request};
 use crate::cluster::view::{self, Role};
 

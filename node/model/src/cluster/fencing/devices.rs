@@ -17,7 +17,7 @@ use lockstep_engine::time::Timestamp;
 use lockstep_engine::value::{Score, boolean};
 
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::{Plans, policy};
+use crate::cluster::plan::{Plans, policy};
 use crate::cluster::status::base_name;
 use crate::orders::{
     AgentName, CUTS_POWER, Device, EXACT_STATUS, Reach, WATCHDOG_AGENT, fence_agents,

@@ -13,10 +13,10 @@ use super::cause::{self, FencingCause};
 use crate::cluster::cib::Cib;
 use crate::cluster::command::Cleanup;
 use crate::cluster::event::What;
-use crate::cluster::life::Phase;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::action::is_switching_off;
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::action::is_switching_off;
+use crate::cluster::safety::life::Phase;
 use crate::cluster::status::{self, attributes};
 
 /// Number of fencings for one cause after which a node is held.

@@ -11,7 +11,7 @@ use super::devices::{Configured, disabled_fence_devices};
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::Plans;
+use crate::cluster::plan::Plans;
 use crate::cluster::status;
 use crate::orders::{devices_left_off, fencing_device, fencing_devices};
 

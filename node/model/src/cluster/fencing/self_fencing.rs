@@ -10,14 +10,14 @@ use lockstep_engine::value::duration_ms;
 
 use super::access::has_only_cut_off;
 use crate::cluster::cib::Cib;
-use crate::cluster::life::Proof;
-use crate::cluster::plans::Plans;
+use crate::cluster::plan::Plans;
+use crate::cluster::safety::life::Proof;
 use crate::cluster::status::{self, base_name};
 use crate::orders::{WATCHDOG_AGENT, fencing_devices};
 use crate::{edit, sbd};
 
 pub use crate::cluster::cib::watchdogs::OFF_WITHIN;
-pub use crate::cluster::plans::action::is_switching_off;
+pub use crate::cluster::plan::action::is_switching_off;
 
 /// What a successful fencing with this report proves. A pill on a shared disk also relies on the target's watchdog.
 /// A level needs each of its devices, so it proves no more than the weakest one.

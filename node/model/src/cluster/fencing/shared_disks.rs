@@ -1,8 +1,8 @@
 //! The replicated state's part in fencing through shared disks.
 
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::action::is_switching_off;
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::action::is_switching_off;
 use crate::orders::{FENCE, Outcome, Report, ResultCode};
 
 /// Turns a successful fencing into a failure if it may rest on a pill, and no plan waits for it any more. The

@@ -9,7 +9,7 @@ use crate::cluster::command::{
     Cleanup, Command, ControllerId, Epoch, Lifetime, NodeNews, PowerAction, RequestId, RolloutStep,
     RotationStep, Running, TicketChange,
 };
-use crate::cluster::life::Spared;
+use crate::cluster::safety::life::Spared;
 use crate::edit::rename::Names;
 use crate::orders::tenure::{Progress, Services, SignOff, Tenant};
 use crate::orders::{OrderKey, Outcome, Report};
@@ -167,7 +167,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::command::Party;
-    use crate::cluster::life::Phase;
+    use crate::cluster::safety::life::Phase;
     use crate::orders::Status;
 
     /// The variants of an enum in the order of their numbers, each with the size of its fields if all of them are zero.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::tail::{Replay, WITH_CLAIMS, WITH_LIVES};
 use crate::cluster::command::{Command, NodeNews, VERSION};
 use crate::cluster::fencing::self_fencing::OFF_WITHIN;
-use crate::cluster::life::Phase;
+use crate::cluster::safety::life::Phase;
 use crate::cluster::status::{self, attributes, failures};
 use crate::cluster::{Cluster, NodeRecord};
 use crate::edit::is_true;

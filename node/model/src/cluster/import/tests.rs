@@ -13,7 +13,7 @@ use lockstep_engine::time::Timestamp;
 use super::*;
 use crate::cluster::changelog::Change;
 use crate::cluster::command::VERSION;
-use crate::cluster::plans::history::SavedPlan;
+use crate::cluster::plan::history::SavedPlan;
 use crate::cluster::store::Record;
 use crate::cluster::{attributes, status};
 use crate::policy::Engine;

@@ -10,7 +10,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 
 use super::inquiries::Inquiries;
-use crate::cluster::plans::action::meta;
+use crate::cluster::plan::action::meta;
 use crate::cluster::status;
 
 /// The attribute that names the other nodes.

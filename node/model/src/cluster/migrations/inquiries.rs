@@ -27,11 +27,11 @@ use super::marks::{self, mark_stay};
 use super::{Migrations, traces};
 use crate::cluster::cib::Cib;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::action::{is_on, is_probe, meta, resource};
-use crate::cluster::plans::carried::Carried;
-use crate::cluster::plans::kind::{Effect, Kind};
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::action::{is_on, is_probe, meta, resource};
+use crate::cluster::plan::carried::Carried;
+use crate::cluster::plan::kind::{Effect, Kind};
+use crate::cluster::plan::policy::guarded;
 use crate::cluster::status;
 use crate::orders::{OrderKey, Outcome, ResultCode, Status};
 

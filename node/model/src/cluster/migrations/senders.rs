@@ -16,9 +16,9 @@ use super::Migrations;
 use super::survivors::has_any_survivor;
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
-use crate::cluster::life::Phase;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::action::{destination, resource};
+use crate::cluster::plan::action::{destination, resource};
+use crate::cluster::safety::life::Phase;
 
 /// The migrations that fenced nodes may still complete, by source.
 pub(in crate::cluster) type Senders = BTreeMap<String, BTreeSet<Migration>>;

@@ -5,8 +5,8 @@
 
 use super::Migrations;
 use super::arrivals::Arrivals;
-use crate::cluster::ledger::{Claim, Ledger};
 use crate::cluster::nodes::Nodes;
+use crate::cluster::safety::ledger::{Claim, Ledger};
 use crate::orders::tenure::Services;
 
 #[cfg(test)]

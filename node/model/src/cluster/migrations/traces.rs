@@ -19,8 +19,8 @@ use lockstep_engine::task::Task;
 
 use crate::cluster::cib::Cib;
 use crate::cluster::event::What;
-use crate::cluster::plans::transition::Transition;
-use crate::cluster::plans::{Plans, action};
+use crate::cluster::plan::transition::Transition;
+use crate::cluster::plan::{Plans, action};
 use crate::cluster::status::{self, Entry, entries};
 use crate::orders::AgentName;
 

@@ -22,8 +22,8 @@ use lockstep_engine::value::Score;
 
 use super::cure_policy::CurePolicy;
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::policy::guarded;
-use crate::cluster::plans::prospects::{Course, Prospects};
+use crate::cluster::plan::policy::guarded;
+use crate::cluster::plan::prospects::{Course, Prospects};
 use crate::cluster::status::failures::{self, CORRECTION, TOP_UP};
 use crate::cluster::status::{self, attributes, base_name};
 use crate::edit::defaults::{self, FAILURE_TIMEOUT_S, THRESHOLD};

@@ -12,7 +12,7 @@ use lockstep_engine::config::Role;
 
 use super::Nodes;
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::Plans;
+use crate::cluster::plan::Plans;
 use crate::orders::tenure::{Progress, Tenant};
 use crate::orders::{REMAINS, Report, ResultCode};
 

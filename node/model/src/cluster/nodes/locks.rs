@@ -6,7 +6,7 @@ use lockstep_engine::graph::GraphAction;
 
 use super::Nodes;
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::kind::Kind;
+use crate::cluster::plan::kind::Kind;
 use crate::cluster::status;
 use crate::orders::{AgentName, Outcome, ResultCode};
 

@@ -10,8 +10,8 @@ use lockstep_engine::time::Timestamp;
 use super::cure_policy::CurePolicy;
 use super::failing::{Failures, Standing, TRIALS, all_failures, held_for_operator};
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::policy::guarded;
-use crate::cluster::plans::prospects::Course;
+use crate::cluster::plan::policy::guarded;
+use crate::cluster::plan::prospects::Course;
 use crate::cluster::status::{base_name, failures};
 
 /// Clears the failed starts that are in the way of a service, if that interrupts no other one. Returns the services that

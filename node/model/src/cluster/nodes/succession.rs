@@ -13,7 +13,7 @@ use lockstep_engine::state::{ResourceState, State};
 use lockstep_engine::time::Timestamp;
 
 use super::failing::failure_attributes;
-use crate::cluster::plans::policy::{Policy, guarded};
+use crate::cluster::plan::policy::{Policy, guarded};
 use crate::cluster::status::{attributes, base_name, failures};
 use crate::edit::update;
 use crate::known_agents::Fact;

@@ -15,7 +15,7 @@ use lockstep_engine::value::boolean;
 use super::failing::{Reversible, failure_attributes, make_harmless};
 use super::prerequisites::{self, Condition};
 use crate::cluster::cib::Cib;
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::policy::guarded;
 use crate::cluster::status::failures::UNFIT;
 use crate::cluster::status::{attributes, base_name};
 use crate::edit;

@@ -3,9 +3,9 @@
 use lockstep_engine::value::boolean;
 
 use super::Occupancy;
-use crate::cluster::life::{self, Event, Hello, Life, Phase};
 use crate::cluster::nodes::removal::Obstacle;
-use crate::cluster::plans::policy::Reached;
+use crate::cluster::plan::policy::Reached;
+use crate::cluster::safety::life::{self, Event, Hello, Life, Phase};
 use crate::cluster::status;
 use crate::orders::tenure::Tenant;
 

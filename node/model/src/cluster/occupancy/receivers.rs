@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use lockstep_engine::graph::GraphAction;
 
 use super::Occupancy;
-use crate::cluster::plans::action::{destination, fencing, is_on, is_switching_off, resource};
+use crate::cluster::plan::action::{destination, fencing, is_on, is_switching_off, resource};
 use crate::orders::tenure::Services;
 
 impl<'c> Occupancy<'c> {

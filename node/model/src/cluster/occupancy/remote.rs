@@ -7,9 +7,9 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::task::Task;
 
 use super::Occupancy;
-use crate::cluster::life::{Life, Phase};
-use crate::cluster::plans::action::resource;
-use crate::cluster::plans::policy::Reached;
+use crate::cluster::plan::action::resource;
+use crate::cluster::plan::policy::Reached;
+use crate::cluster::safety::life::{Life, Phase};
 use crate::cluster::status;
 
 impl Occupancy<'_> {

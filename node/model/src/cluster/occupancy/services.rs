@@ -4,7 +4,7 @@ use lockstep_engine::parse::{Document, ElementId};
 use lockstep_engine::time::Timestamp;
 
 use super::Occupancy;
-use crate::cluster::plans::action::{agent, is_on};
+use crate::cluster::plan::action::{agent, is_on};
 use crate::cluster::status::{self, base_name};
 use crate::cluster::view::left_behind::{self, Fate, LeftBehind, unmanaged_on};
 use crate::cluster::view::{is_in_maintenance, unstoppable};

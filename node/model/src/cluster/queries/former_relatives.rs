@@ -15,9 +15,9 @@ use lockstep_engine::task::Task;
 
 use super::retirement::Retirement;
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{changes_role, resource};
-use crate::cluster::plans::dependence::relations::{Bond, Relations, Service, Visited};
-use crate::cluster::plans::transition::Transition;
+use crate::cluster::plan::action::{changes_role, resource};
+use crate::cluster::plan::dependence::relations::{Bond, Relations, Service, Visited};
+use crate::cluster::plan::transition::Transition;
 use crate::edit::difference::{self, Difference};
 
 /// Upper bound on the earlier configurations that are read for one plan.

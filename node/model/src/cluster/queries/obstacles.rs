@@ -5,7 +5,7 @@ use lockstep_engine::task::Task;
 
 use crate::cluster::Cluster;
 use crate::cluster::claims::request_of;
-use crate::cluster::ledger::Rival;
+use crate::cluster::safety::ledger::Rival;
 use crate::cluster::status::Presence;
 use crate::orders::OrderKey;
 

@@ -12,10 +12,10 @@ use lockstep_engine::task::Task;
 use lockstep_engine::value::boolean;
 
 use crate::cluster::Cluster;
-use crate::cluster::plans::action::{expected_code, meta, resource};
-use crate::cluster::plans::dependence;
-use crate::cluster::plans::policy::ActionResult;
-use crate::cluster::plans::transition::{Progress, Transition};
+use crate::cluster::plan::action::{expected_code, meta, resource};
+use crate::cluster::plan::dependence;
+use crate::cluster::plan::policy::ActionResult;
+use crate::cluster::plan::transition::{Progress, Transition};
 use crate::cluster::status::{attributes, failures};
 use crate::orders::OrderKey;
 

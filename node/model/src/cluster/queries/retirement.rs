@@ -15,11 +15,11 @@ use lockstep_engine::time::Timestamp;
 use super::former_relatives::MAX_CONFIGURATIONS;
 use crate::cluster::Cluster;
 use crate::cluster::claims::request_of;
-use crate::cluster::plans::action::{is_probe, meta, resource};
-use crate::cluster::plans::policy::{Planned, Policy};
-use crate::cluster::plans::transition::Transition;
+use crate::cluster::decide::cycles::awaited_by_cycles;
+use crate::cluster::plan::action::{is_probe, meta, resource};
+use crate::cluster::plan::policy::{Planned, Policy};
+use crate::cluster::plan::transition::Transition;
 use crate::cluster::status::configured_primitives;
-use crate::cluster::steps::cycles::awaited_by_cycles;
 use crate::edit::{difference, option};
 use crate::orders::TIMEOUT;
 

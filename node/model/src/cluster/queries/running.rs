@@ -5,7 +5,7 @@ use lockstep_engine::parse::{Document, Limits};
 use lockstep_engine::places;
 use lockstep_engine::task::Task;
 
-use crate::cluster::plans::action::expected_code;
+use crate::cluster::plan::action::expected_code;
 use crate::cluster::{Cluster, status};
 
 /// An action under way.

@@ -4,7 +4,7 @@ use crate::cluster::Cluster;
 use crate::cluster::event::{Event, What};
 
 /// Stands for the index of the entry that is being drafted.
-pub(super) const UNCOMMITTED: u64 = u64::MAX;
+pub(in crate::cluster) const UNCOMMITTED: u64 = u64::MAX;
 
 impl Cluster {
     /// Replaces each [`UNCOMMITTED`] by the present index.

@@ -8,10 +8,10 @@ use lockstep_engine::parse::Matches;
 use super::StoreError::{self, Misfit};
 use super::patch::Patch;
 use crate::cluster::Cluster;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::history::{Record, SavedPlan};
-use crate::cluster::plans::orders::Order;
-use crate::cluster::plans::transition::{Progress, StoredPlan, Transition};
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::history::{Record, SavedPlan};
+use crate::cluster::plan::orders::Order;
+use crate::cluster::plan::transition::{Progress, StoredPlan, Transition};
 
 const MISFIT: StoreError = Misfit("the plans");
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
-use crate::cluster::plans::agreement::{Agreement, Reported};
+use crate::cluster::plan::agreement::{Agreement, Reported};
 use crate::cluster::testing::{Rig, Scripted, graph, probe, step};
 
 #[test]

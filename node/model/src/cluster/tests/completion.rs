@@ -5,8 +5,8 @@ use std::sync::Arc;
 use lockstep_engine::graph::GraphAction;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::plans::action::{is_probe, is_unfencing};
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::action::{is_probe, is_unfencing};
+use crate::cluster::plan::policy::Policy;
 use crate::completion;
 use crate::controller::testing::Sim;
 use crate::controller::testing::loops::runs_on;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::cluster::command::{Cleanup, Command, Submission, VERSION};
-use crate::cluster::plans::action::{expected_code, is_probe};
+use crate::cluster::plan::action::{expected_code, is_probe};
 use crate::cluster::testing::Rig;
 use crate::cluster::{Cluster, status};
 use crate::policy::Engine;

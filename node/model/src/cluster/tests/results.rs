@@ -4,7 +4,7 @@ use lockstep_engine::graph::{Graph, GraphActionKind};
 
 use crate::cluster::command::{Cleanup, Command};
 use crate::cluster::event::What;
-use crate::cluster::plans::transition::Progress;
+use crate::cluster::plan::transition::Progress;
 use crate::cluster::testing::{
     CIB, Rig, Scripted, cluster_step, graph, monitor_report, node_up, probe, report, step,
 };

@@ -3,7 +3,7 @@
 use crate::cluster::command::{Command, Lifetime, NodeNews};
 use crate::cluster::fencing::records::CONFIRMED;
 use crate::cluster::fencing::self_fencing::{OFF_WITHIN, proof_of};
-use crate::cluster::life::{Proof, Spared};
+use crate::cluster::safety::life::{Proof, Spared};
 use crate::cluster::testing::{CIB, Rig, Scripted, cluster_step, graph, node_up};
 use crate::cluster::{Refusal, status};
 use crate::orders::{AgentName, OrderKey, Remains, fencing_report};

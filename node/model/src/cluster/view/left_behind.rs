@@ -10,7 +10,7 @@ use lockstep_engine::config::{NodeKind, Role};
 use lockstep_engine::parse::Document;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::policy::guarded;
 use crate::cluster::status::{self, attributes, base_name};
 use crate::edit::is_true;
 

@@ -8,7 +8,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::task::Task;
 use lockstep_engine::time::Timestamp;
 
-use crate::cluster::plans::policy::guarded;
+use crate::cluster::plan::policy::guarded;
 use crate::cluster::status;
 use crate::cluster::status::attributes;
 use crate::cluster::status::attributes::SHUTDOWN;

@@ -1,7 +1,7 @@
 //! Warns if half of the controllers cannot go on without the other half.
 //!
 //! Half of an even number of controllers is not a majority: it has to switch the others off first
-//! ([`crate::controller::take_over`]). Where it cannot, two machines are worse than one.
+//! ([`crate::controller::alone::take_over`]). Where it cannot, two machines are worse than one.
 
 use std::fmt::Write;
 

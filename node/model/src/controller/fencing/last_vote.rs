@@ -13,7 +13,7 @@ use lockstep_engine::places;
 
 use crate::cluster::fencing::cause::FencingCause;
 use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::plans::action::parameter;
+use crate::cluster::plan::action::parameter;
 use crate::cluster::{Cluster, attributes};
 
 /// Time for which a reboot waits, in milliseconds. It is enough for a missing machine to boot.

@@ -17,7 +17,7 @@ use super::retry::target_of;
 use crate::cluster::Cluster;
 use crate::cluster::fencing::news::FencingNews;
 use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::plans::action::is_unfencing;
+use crate::cluster::plan::action::is_unfencing;
 use crate::orders::{ConnectionId, OrderKey};
 
 #[derive(Debug, Default)]

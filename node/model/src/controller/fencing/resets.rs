@@ -2,7 +2,7 @@
 //!
 //! When its own watchdog has surely reset it. Every controller counts that time, from when it has applied the plan that
 //! wants the node fenced. So a new leader continues the wait, however often the lead changes.
-//! [`super::super::guard`] says why the time is enough.
+//! [`crate::controller::alone::guard`] says why the time is enough.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ use super::{levels, topology};
 use crate::cluster::Cluster;
 use crate::cluster::command::Command;
 use crate::cluster::fencing::self_fencing::is_switching_off;
-use crate::cluster::plans::action::parameter;
-use crate::controller::open_orders::Span;
+use crate::cluster::plan::action::parameter;
+use crate::controller::lead::open_orders::Span;
 use crate::controller::{Controller, Effect, submit};
 use crate::orders::OrderKey;
 

@@ -9,7 +9,7 @@ use lockstep_engine::graph::GraphAction;
 
 use crate::cluster::Cluster;
 use crate::cluster::fencing::news::FencingNews;
-use crate::cluster::plans::action::is_unfencing;
+use crate::cluster::plan::action::is_unfencing;
 use crate::orders::{OrderKey, Status};
 
 /// Pause after the first failure, in milliseconds.

@@ -88,7 +88,7 @@ fn all_outlets_of_a_node_are_off_together_or_none_counts() {
             format!("{}:{}", &operation.resource[1..], operation.parameter("action").unwrap())
         };
         let level = |level: &Vec<Attempt>| Vec::from_iter(level.iter().map(call)).join(" ");
-        let action = crate::cluster::plans::action::fencing(cluster.cib(), "n1");
+        let action = crate::cluster::plan::action::fencing(cluster.cib(), "n1");
         let found = match assign(&action, cluster, &BTreeSet::new(), |_| true) {
             Assignment::Executor { work: Work::Fence(fencing), .. } => {
                 Vec::from_iter(fencing.levels.iter().map(level)).join(" | ")

@@ -5,7 +5,7 @@
 use super::Sim;
 use crate::cluster::NodeRecord;
 use crate::cluster::command::Command;
-use crate::cluster::plans::action::expected_code;
+use crate::cluster::plan::action::expected_code;
 use crate::cluster::testing::{node_up, tenure_of};
 use crate::controller::{Controller, Effect, Input, Joined, Patience, Settings, TakeOverAnswer};
 use crate::orders::{

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Sim;
 use crate::cluster::command::{Cleanup, Command};
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::policy::Engine;
 
 /// A start that fails is tried again on the same node.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::*;
 use crate::cluster::changelog::Meaning;
 use crate::cluster::command::Cleanup;
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::policy::Engine;
 
 const DB: &str = r#"<primitive id="db" class="ocf" provider="x" type="Db">

@@ -3,7 +3,7 @@
 use super::*;
 use crate::cluster::Refusal;
 use crate::cluster::command::{RequestId, Submission};
-use crate::cluster::plans::transition::Progress;
+use crate::cluster::plan::transition::Progress;
 
 fn chain() -> [Step; 2] {
     [step("db_start_0", "n1", &[]), step("web_start_0", "n2", &[0])]

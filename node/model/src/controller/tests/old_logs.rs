@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::cluster::command::Lifetime;
-use crate::cluster::life::Phase;
+use crate::cluster::safety::life::Phase;
 use crate::cluster::testing::report;
 use crate::controller::testing::loops::{runs_on, upgraded};
 use crate::orders::Report;

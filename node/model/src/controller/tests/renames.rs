@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::cluster::plans::policy::Policy;
+use crate::cluster::plan::policy::Policy;
 use crate::cluster::{Refusal, attributes};
 use crate::edit::rename::Names;
 use crate::policy::Engine;

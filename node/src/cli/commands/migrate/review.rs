@@ -13,7 +13,7 @@ use lockstep_engine::parse::Document;
 use lockstep_engine::state::NodeState;
 use lockstep_engine::task::Task;
 use lockstep_engine::{Cluster, Input, plan};
-use lockstep_model::cluster::plans::policy::{Policy, Reached};
+use lockstep_model::cluster::plan::policy::{Policy, Reached};
 use lockstep_model::cluster::view::{self, Role};
 use lockstep_model::completion;
 use lockstep_model::edit::option;

@@ -9,7 +9,7 @@ use lockstep_daemon::host::founding::COROSYNC_CONF;
 use lockstep_daemon::host::founding::admission::Elsewhere;
 use lockstep_daemon::server::daemon::{self, DaemonError, ExecutorProgram, Log};
 use lockstep_daemon::server::enrolment::corosync;
-use lockstep_model::cluster::plans::policy::Policy;
+use lockstep_model::cluster::plan::policy::Policy;
 
 use crate::cli::shared::arguments::ConfigFile;
 use crate::cli::shared::confirm::has_terminal;

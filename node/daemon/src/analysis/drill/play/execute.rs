@@ -6,7 +6,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use lockstep_engine::task::Task;
 use lockstep_model::checks::Verdict;
 use lockstep_model::cluster::nodes::unsteady::disk_mark;
-use lockstep_model::cluster::plans::action::{
+use lockstep_model::cluster::plan::action::{
     expected_code, interval_ms, is_on_connection, is_probe, is_switching_off, meta, resource,
 };
 use lockstep_model::cluster::view::Role;

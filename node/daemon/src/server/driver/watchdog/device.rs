@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use lockstep_model::controller::self_fencing;
+use lockstep_model::controller::alone::self_fencing;
 use rustix::fs::{major, minor};
 use watchdog_device::Watchdog;
 

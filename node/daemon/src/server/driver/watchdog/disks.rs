@@ -6,7 +6,7 @@ use std::{fs, io, thread};
 
 use lockstep_base::exit::Exit;
 use lockstep_model::controller::Promise;
-use lockstep_model::controller::self_fencing::{self, Answer};
+use lockstep_model::controller::alone::self_fencing::{self, Answer};
 use lockstep_model::sbd::{DiskError, Mailbox, Message, Poll, Reading, Trouble};
 use rustix::system::{RebootCommand, reboot};
 

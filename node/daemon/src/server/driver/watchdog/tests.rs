@@ -3,7 +3,7 @@
 use lockstep_model::cluster::command::Command;
 use lockstep_model::cluster::testing::{CIB, Rig, Scripted};
 use lockstep_model::controller::WithoutQuorum;
-use lockstep_model::controller::self_fencing::Device as _;
+use lockstep_model::controller::alone::self_fencing::Device as _;
 
 use super::*;
 

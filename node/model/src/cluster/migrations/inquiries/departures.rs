@@ -10,8 +10,8 @@ use super::{Answer, Doubt};
 use crate::cluster::cib::Cib;
 use crate::cluster::migrations::Migrations;
 use crate::cluster::nodes::Nodes;
-use crate::cluster::plans::Plans;
-use crate::cluster::plans::action::{is_on, is_on_connection, is_probe, resource};
+use crate::cluster::plan::Plans;
+use crate::cluster::plan::action::{is_on, is_on_connection, is_probe, resource};
 
 impl Migrations {
     /// Opens the inquiries for the departures in a new graph that the previous plan did not have. Their probes still belong

@@ -8,7 +8,7 @@ use lockstep_engine::graph::{GraphAction, GraphActionKind};
 use crate::cluster::Cluster;
 use crate::cluster::command::{Cleanup, Command, Lifetime, Submission, VERSION};
 use crate::cluster::migrations::{duplicates, marks};
-use crate::cluster::plans::action::{interval_ms, is_probe, meta};
+use crate::cluster::plan::action::{interval_ms, is_probe, meta};
 use crate::cluster::testing::{next_plan, node_up};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
 use crate::policy::Engine;

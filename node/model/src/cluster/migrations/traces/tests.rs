@@ -6,7 +6,7 @@ use lockstep_engine::graph::Graph;
 
 use super::*;
 use crate::cluster::command::{Command, Submission, VERSION};
-use crate::cluster::ledger::Role;
+use crate::cluster::safety::ledger::Role;
 use crate::cluster::testing::{Scripted, graph, next_plan, node_up, probe, step};
 use crate::cluster::{Cluster, Refusal};
 use crate::orders::{OrderKey, Outcome, Report, ResultCode, Status};
