@@ -6,6 +6,7 @@ use crate::cluster::safety::life::Phase;
 use crate::cluster::testing::report;
 use crate::controller::testing::loops::{runs_on, upgraded};
 use crate::orders::Report;
+use crate::orders::tenure::Progress;
 
 /// Longer than a starting cluster waits for a node, in milliseconds.
 const JOIN_WAIT_MS: u64 = 22_000;
@@ -41,10 +42,10 @@ fn reboot(sim: &mut Sim, machines: &[usize]) {
     sim.run(2_000);
 }
 
-/// The log only shows a take-over by force as a leap of the term.
 fn go_on_by_force(sim: &mut Sim) {
-    sim.term += 1 << 20;
-    sim.elect(sim.leader.unwrap());
+    let (leader, index) = (sim.leader.unwrap(), sim.leading().cluster().index());
+    sim.deliver(leader, Input::Forced { index });
+    sim.elect(leader);
 }
 
 fn has_tried_fencing(sim: &Sim) -> bool {
@@ -133,6 +134,39 @@ fn a_take_over_by_force_ends_the_trust_without_a_boot() {
     go_on_by_force(&mut sim);
     sim.run(JOIN_WAIT_MS);
     assert!(has_tried_fencing(&sim));
+}
+
+#[test]
+fn a_new_epoch_probes_each_node_once_and_restarts_nothing() {
+    let mut sim = without_n3("");
+    sim.codes.remove("fence power");
+    sim.forget_operations();
+    go_on_by_force(&mut sim);
+    sim.run(JOIN_WAIT_MS);
+    sim.elect(sim.leader.unwrap());
+    sim.run(JOIN_WAIT_MS);
+    for at in [0, 1] {
+        let mut calls = sim.operations(at);
+        calls.retain(|it| it.ends_with(" db"));
+        assert_eq!(calls, ["probe db"], "on {at}");
+    }
+    assert_eq!(sim.fenced, ["n3"]);
+}
+
+#[test]
+fn only_a_voter_that_knows_lost_plans_has_absent_nodes_fenced() {
+    for (node, is_voter) in [("n2", true), ("n4", false)] {
+        let mut sim = without_n3("");
+        sim.add_worker();
+        sim.run(4_000);
+        let (leader, cluster) = (sim.leader.unwrap(), sim.leading().cluster());
+        let (plan, reported) = (cluster.planned() + 50, cluster.nodes()[node].applied);
+        let progress = Progress { plan, reported, acknowledged: reported };
+        let message = FromExecutor::Holds { services: Default::default(), progress };
+        sim.deliver(leader, Input::Heard { connection: sim.link_of(leader, node), message });
+        sim.run(JOIN_WAIT_MS);
+        assert_eq!(has_tried_fencing(&sim), is_voter, "{node}");
+    }
 }
 
 /// n2 is lost with `db`. Its fencing is under way: this is the executor, and the order.
