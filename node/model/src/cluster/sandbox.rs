@@ -184,12 +184,6 @@ impl Sandbox {
         if is_switching_off(action) {
             report.resource = format!("{SWITCHING_OFF}{node}");
         }
-        if let (Task::Delete, Some(primitive)) = (action.to_task(), &action.primitive)
-            && let Some(numbered) = &primitive.long_id
-        {
-            // A file from an old Pacemaker has the history of an anonymous clone under this name.
-            status::forget_resource(&mut self.cluster.cib.xml, node, numbered);
-        }
         // No step depends on the executor of a fencing, so its target stands in.
         self.report(node, report);
         if action.to_task() == Task::Shutdown {

@@ -74,7 +74,11 @@ impl Cluster {
             }
             Recording::Doubt => self.doubt_result(node, action, news),
             Recording::Deletion(resource) => {
-                status::forget_resource(&mut self.cib.xml, node, resource)
+                // An old Pacemaker has kept the history of an anonymous clone under a name with a number.
+                let numbered = action.primitive.as_ref().and_then(|it| it.long_id.as_deref());
+                for name in numbered.into_iter().chain([resource]) {
+                    status::forget_resource(&mut self.cib.xml, node, name);
+                }
             }
             Recording::Cancellation(resource) => self.cancelled(node, resource, &action.key, news),
             Recording::Entry(resource) => self.record_entry(ended, resource, news),
