@@ -12,6 +12,7 @@ pub(super) mod cleanup;
 mod commands;
 pub(super) mod configuration;
 pub(super) mod connections;
+mod containers;
 pub(super) mod corrections;
 pub(super) mod cycles;
 mod departures;

@@ -11,6 +11,7 @@ use lockstep_engine::graph::GraphAction;
 use lockstep_engine::parse::{Document, SharedText};
 use lockstep_engine::time::Timestamp;
 
+use super::containers::ban_own_containers;
 use super::handed_back::mark_left_alone;
 use super::removed_clones::hide_removed_in_maintenance;
 use super::shut_out;
@@ -123,7 +124,8 @@ impl Cluster {
     /// 1. Services of unknown state count as running where no probe reaches them.
     /// 2. Deleted resources are left out on nodes in maintenance, so that their other instances stop.
     /// 3. Nodes that cannot be unfenced are left out, because all starts would wait for them. The plan tries again.
-    /// 4. A failed primary that would come back empty gives way to a replica.
+    /// 4. No bundle is placed in its own containers.
+    /// 5. A failed primary that would come back empty gives way to a replica.
     ///
     /// Before these, a migration from Pacemaker keeps the cluster in maintenance.
     fn corrected_copy(
@@ -138,6 +140,7 @@ impl Cluster {
         }
         hide_removed_in_maintenance(&mut cib, now);
         shut_out::hide(&mut cib, &self.shut_out(unfencings));
+        ban_own_containers(&mut cib, &self.nodes.remote);
         prefer_replicas(&mut cib, &*self.cib.policy, now);
         match cib {
             Cow::Owned(copy) => Some(copy),
