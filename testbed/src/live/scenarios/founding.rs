@@ -47,6 +47,9 @@ impl Story {
             self.inside(number, &["sync"]).await?;
         }
         self.all_vote(self.count()).await?;
+        // A controller may vote before its node is online. A configuration that lists such a node is refused.
+        let all: Vec<usize> = self.numbers().collect();
+        self.until("all nodes are online", SETTLES_WITHIN, |seen| seen.is_up(&all)).await?;
         let moves_at = self.plant.and_then(|plant| plant.date(self.clock.unix_s()));
         std::fs::write(
             self.machines.shared.join("cib.xml"),
