@@ -13,6 +13,7 @@ mod commands;
 mod early;
 mod handover;
 mod layouts;
+mod log_age;
 mod tail;
 #[cfg(test)]
 mod tests;

@@ -12,6 +12,7 @@ use flate2::bufread::ZlibDecoder;
 use lockstep_base::codec;
 use lockstep_engine::time::Timestamp;
 
+use super::log_age::LogAge;
 use crate::cluster::changelog::{Changelog, Messages};
 use crate::cluster::fencing::loops::FencingLoops;
 use crate::cluster::fencing::records::Fencings;
@@ -107,8 +108,7 @@ fn ledger_of(old: OldLedger) -> Result<Ledger, SnapshotError> {
 #[derive(Default, Encode, Decode)]
 struct Layout9 {
     ledger: OldLedger,
-    /// The last take-over by force, and the nodes that were seen since the last plan. The import has its own epoch.
-    _log_age: (bool, u64, BTreeMap<String, bool>),
+    log_age: LogAge,
     unseen: BTreeSet<String>,
     messages: Messages,
     renames: Renames,
@@ -143,7 +143,7 @@ pub(super) fn restore(
     name: &str,
     bytes: &[u8],
     policy: Arc<dyn Policy>,
-) -> Result<Cluster, SnapshotError> {
+) -> Result<(Cluster, LogAge), SnapshotError> {
     let (five, seven, eight, nine) = decode(bytes)?;
     let mut epoch = LogEpoch::default();
     for node in &nine.unseen {
@@ -206,7 +206,7 @@ pub(super) fn restore(
     };
     let open = reopen(five.previous, carried_before).zip(reopen(five.latest, carried));
     (cluster.plans.previous, cluster.plans.transition) = open.unwrap_or_default();
-    Ok(cluster)
+    Ok((cluster, nine.log_age))
 }
 
 /// An open plan, if today's engine repeats it.

@@ -11,6 +11,7 @@ use lockstep_engine::task::Task;
 
 use super::commands::OldEntry;
 use super::handover::Departures;
+use super::log_age::LogAge;
 use super::{ImportError, OldLog, commands, early, layouts};
 use crate::cluster::Cluster;
 use crate::cluster::command::{Command, ControllerId, Epoch, Submission};
@@ -80,6 +81,7 @@ pub(super) struct Replay {
     pub(super) departures: Departures,
     pub(super) events: Vec<Event>,
     evidence: Evidence,
+    log_age: LogAge,
     /// The plans that today's steps have not repeated, each with its digest in the log.
     lost: BTreeMap<u64, Option<Digest>>,
 }
@@ -97,8 +99,8 @@ impl Replay {
                 .map_err(|error| ImportError::Entry { index: *index, error }),
         };
         let tail = log.tail.iter().map(decode).collect::<Result<Vec<_>, _>>()?;
-        let cluster = if log.snapshot.is_empty() {
-            Cluster::new(name, 0, policy).founded_at(FIRST_LEVEL)
+        let (cluster, log_age) = if log.snapshot.is_empty() {
+            (Cluster::new(name, 0, policy).founded_at(FIRST_LEVEL), LogAge::default())
         } else {
             layouts::restore(name, &log.snapshot, policy)?
         };
@@ -108,6 +110,7 @@ impl Replay {
             departures: Departures::default(),
             events: Vec::new(),
             evidence,
+            log_age,
             lost: BTreeMap::new(),
         };
         for (index, step) in tail {
@@ -136,7 +139,7 @@ impl Replay {
     pub(super) fn drop_later_state(&mut self) {
         let (level, cluster) = (self.level(), &mut self.cluster);
         if level < WITH_CLAIMS {
-            (cluster.claims, cluster.nodes.epoch) = Default::default();
+            (cluster.claims, cluster.nodes.epoch, self.log_age) = Default::default();
         }
         if level < WITH_LIVES {
             early::drop_later_state(cluster);
@@ -180,12 +183,13 @@ impl Replay {
         self.prepare(&mut command, is_accepted);
         let entry = Submission::new(at, command);
         let mut news = Vec::new();
-        if level < WITH_LIVES {
-            early::apply(&mut self.cluster, entry, &mut news);
-        } else if !early::apply_as_today(&mut self.cluster, entry.clone(), &mut news) && is_accepted
-        {
-            self.insist(entry, &mut news);
-        }
+        self.log_age.during(&mut self.cluster, &entry.command, &mut news, |cluster, news| {
+            if level < WITH_LIVES {
+                early::apply(cluster, entry.clone(), news);
+            } else if !early::apply_as_today(cluster, entry.clone(), news) && is_accepted {
+                insist(cluster, entry.clone(), news);
+            }
+        });
         if self.cluster.plans.planned != planned {
             self.check_plan(planned);
         }
@@ -228,17 +232,6 @@ impl Replay {
                 *key = self.open_order(is_switching_off).unwrap_or(OrderKey::NONE);
             }
             _ => {}
-        }
-    }
-
-    /// Carries out a command that its own level has accepted, and today's step refuses.
-    fn insist(&mut self, entry: Submission, news: &mut Vec<What>) {
-        match entry.command {
-            Command::Overtake { transition, utc_offset, .. } => {
-                let command = Command::Plan { transition, utc_offset };
-                early::apply_as_today(&mut self.cluster, Submission { command, ..entry }, news);
-            }
-            command => early::configure(&mut self.cluster, &command, news),
         }
     }
 
@@ -302,6 +295,17 @@ impl Replay {
             succeeded: report.outcome.code == ResultCode::OK,
             detail: report.outcome.reason.clone(),
         });
+    }
+}
+
+/// Carries out a command that its own level has accepted, and today's step refuses.
+fn insist(cluster: &mut Cluster, entry: Submission, news: &mut Vec<What>) {
+    match entry.command {
+        Command::Overtake { transition, utc_offset, .. } => {
+            let command = Command::Plan { transition, utc_offset };
+            early::apply_as_today(cluster, Submission { command, ..entry }, news);
+        }
+        command => early::configure(cluster, &command, news),
     }
 }
 
