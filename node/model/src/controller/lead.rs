@@ -75,6 +75,8 @@ struct Following {
     proposed: u64,
     /// Since when its reports have to be requested again.
     refused_ms: Option<u64>,
+    /// Whether it has sent reports before it had joined.
+    was_early: bool,
     /// Set while there are reports that have not been applied.
     behind: Option<Behind>,
     /// The services that it holds, once it has named them.
@@ -163,15 +165,17 @@ impl Following {
 
     /// Whether reports were lost on their way to the log, so that all unacknowledged ones have to
     /// be requested again.
-    fn is_behind(&mut self, applied: u64, now_ms: u64) -> bool {
+    fn is_behind(&mut self, applied: u64, has_joined: bool, now_ms: u64) -> bool {
         let lost = match self.refused_ms {
+            // The next plan waits for them.
+            Some(_) if self.was_early && has_joined => true,
             // Also if a refused report got into the log in another way: it only counts once the
             // executor has answered.
             Some(refused_ms) => now_ms.saturating_sub(refused_ms) >= REFUSED_PAUSE_MS,
             None => self.is_stuck(applied, now_ms),
         };
         if lost {
-            self.refused_ms = None;
+            (self.refused_ms, self.was_early) = (None, false);
             self.proposed = 0;
             self.behind = Some(Behind { applied, since_ms: now_ms });
         }
@@ -449,6 +453,7 @@ impl Controller {
         };
         // Until it has joined, it may be a copy of the machine. What that stops or misses says nothing about the node.
         if !knows(&self.cluster, &peer.executor) {
+            following.was_early = true;
             following.request_reports_again(now.monotonic_ms);
             return;
         }
@@ -534,7 +539,8 @@ impl Controller {
             let Peer { executor, connection, .. } = peer;
             let record = self.cluster.nodes().get(node);
             let applied = record.map_or(executor.acknowledged, |record| record.applied);
-            if following.is_behind(applied, now.monotonic_ms) {
+            let has_joined = record.is_some_and(|record| is_of(record, executor));
+            if following.is_behind(applied, has_joined, now.monotonic_ms) {
                 out.push(tell(*connection, ToExecutor::Lead { term: self.term }));
             }
             following.compare_greeting(&self.cluster, peer);
