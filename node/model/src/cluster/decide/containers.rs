@@ -32,12 +32,14 @@ pub(super) fn ban_own_containers(cib: &mut Cow<'_, Document>, remote: &BTreeMap<
 #[cfg(test)]
 mod tests {
     use lockstep_engine::parse::Limits;
+    use lockstep_engine::simulate::{self, Settings};
     use lockstep_engine::time::Timestamp;
 
     use super::*;
-    use crate::cluster::plan::action::{instance, is_on};
     use crate::cluster::plan::policy::Policy;
     use crate::policy::Engine;
+
+    const NOW: Timestamp = Timestamp::utc(1_800_000_000);
 
     #[test]
     fn no_form_of_constraint_sends_a_container_into_itself() {
@@ -55,15 +57,15 @@ mod tests {
                 <constraints><rsc_location id="l" {location}</rsc_location></constraints></configuration><status>
                 <node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>"#
             );
-            let mut cib = Cow::Owned(Document::parse(text.as_bytes(), &Limits::default()).unwrap());
+            let mut cib = Document::parse(text.as_bytes(), &Limits::default()).unwrap();
+            let start = Settings { schedule: true, execute: true, ..Settings::default() };
+            simulate::run(&mut cib, NOW, &start).unwrap();
+            let actions = |cib: &Document| Engine.plan(cib, 1, NOW).unwrap().graph.synapses.len();
+            assert_ne!(actions(&cib), 0, "{location}");
+
+            let mut cib = Cow::Owned(cib);
             ban_own_containers(&mut cib, &[("box-0".to_owned(), Reached::Container)].into());
-            let graph = Engine.plan(&cib, 1, Timestamp::utc(0)).unwrap().graph;
-            let mut starts =
-                graph.synapses.iter().map(|it| &it.action).filter(|it| it.task == "start");
-            assert!(
-                starts.any(|it| instance(it) == Some("box-podman-0") && is_on(it, "n1")),
-                "{location}"
-            );
+            assert_eq!(actions(&cib), 0, "{location}");
         }
     }
 }
