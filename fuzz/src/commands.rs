@@ -2,11 +2,11 @@
 
 use arbitrary::Arbitrary;
 use lockstep_model::cluster::command::{
-    Cleanup, CleanupOperation, Command, Epoch, EpochCause, Lifetime, NodeNews, Party, PowerAction, RolloutJob,
-    RolloutStep, RotationStep, Running, TicketChange, VERSION,
+    Cleanup, CleanupOperation, Command, Epoch, EpochCause, Lifetime, NodeNews, Party, PowerAction,
+    RolloutJob, RolloutStep, RotationStep, Running, TicketChange, VERSION,
 };
-use lockstep_model::cluster::safety::life::Spared;
 use lockstep_model::cluster::plan::action::is_switching_off;
+use lockstep_model::cluster::safety::life::Spared;
 use lockstep_model::cluster::{Cluster, as_patch};
 use lockstep_model::orders::tenure::{Progress, Services, SignOff, Tenant, Tenure};
 use lockstep_model::orders::{AgentName, OrderKey, Outcome, Remains, Report, ResultCode, Status};
@@ -393,7 +393,11 @@ impl AnyCommand {
                 }
             }
             AnyCommand::BeginEpoch { is_forced } => Command::BeginEpoch {
-                cause: if *is_forced { EpochCause::Force { index: state.index() } } else { EpochCause::Restart },
+                cause: if *is_forced {
+                    EpochCause::Force { index: state.index() }
+                } else {
+                    EpochCause::Restart
+                },
             },
             AnyCommand::Found { level } => {
                 Command::Found { level: u16::from(*level) % (VERSION + 1) }
@@ -501,7 +505,8 @@ fn news_of(state: &Cluster, kind: u8, tenant: [u8; 4], service: Option<&Name>) -
             ..SignOff::without_services(tenant)
         }),
         3 => NodeNews::Spare { tenant, spared: Spared { as_of: state.index(), services } },
-        4..=6 => {
+        4 => NodeNews::Located { process, machine: tenure.map_or(0, |it| it.machine) },
+        5 | 6 => {
             let progress =
                 Progress { plan: u64::from(kind / 8), reported: number, acknowledged: number };
             NodeNews::Doubt { tenant, progress, services }

@@ -608,6 +608,7 @@ impl Controller {
                 self.countdowns.update(&self.cluster, now);
                 self.late_effects.watch(&self.cluster, now);
                 self.cure(now, &mut out);
+                self.announce_machine(now, &mut out);
                 self.announce_spared(now, &mut out);
                 self.depart(now, &mut out);
                 self.dismiss_without_plan(&mut out);

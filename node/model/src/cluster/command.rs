@@ -293,6 +293,11 @@ pub enum NodeNews {
     ConfirmedDown {
         process: u64,
     },
+    /// The node's controller names the machine of a process that has named no tenure.
+    Located {
+        process: u64,
+        machine: u64,
+    },
     /// The executor's journal and the log may disagree, so anything may run on the node.
     Doubt {
         tenant: Tenant,

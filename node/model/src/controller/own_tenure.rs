@@ -16,7 +16,7 @@ use crate::cluster::event::What;
 use crate::cluster::safety::life::{Life, Phase, Spared};
 use crate::cluster::{Cluster, attributes, status};
 use crate::executor::tenancy::Host;
-use crate::orders::tenure::{End, Reaction, Services, SignOff, Tenant, Tenure};
+use crate::orders::tenure::{End, Reaction, Relation, Services, SignOff, Tenant, Tenure};
 
 #[cfg(test)]
 mod tests;
@@ -40,6 +40,8 @@ pub(super) struct OwnTenure {
     pub(super) host: Option<Host>,
     /// The tenure that had not ended when this controller started, as the executor's folder said.
     pub(super) open_at_start: Option<Tenure>,
+    /// When the machine was last proposed.
+    located_ms: Option<u64>,
     /// Its executor that was connected last.
     pub(super) executor: Option<Tenant>,
     /// The last process of that executor that the log has shown while it was connected.
@@ -196,6 +198,24 @@ impl Controller {
         self.cluster
             .life(node)
             .is_some_and(|life| life.knows_remains(&left.tenant, &left.running, announced))
+    }
+
+    /// Helps an executor of this machine in, if the node's life names no tenure. It names the machine, which a copy cannot
+    /// do: the log does not reach a copy, so that never catches up.
+    pub(super) fn announce_machine(&mut self, now: Moment, out: &mut Vec<Effect>) {
+        let (Some(node), Some(Host { machine, .. })) = (&self.own.node, self.own.host) else {
+            return;
+        };
+        let is_current = self.own.is_caught_up;
+        let Some(peer) = self.peers.get(node).filter(|_| is_current) else { return };
+        let (tenant, Some(life)) = (peer.tenant(), self.cluster.life(node)) else { return };
+        if tenant.relation_to(&life.tenant) == Relation::Unknown
+            && peer.executor.tenure.machine == machine
+            && is_report_due(&mut self.own.located_ms, now)
+        {
+            let news = NodeNews::Located { process: life.tenant.process, machine };
+            out.push(submit(now, Command::Life { node: node.clone(), news }));
+        }
     }
 
     /// Keeps the log up to date about the unmanaged services here, while the cluster relies on this node's watchdog.

@@ -41,6 +41,10 @@ impl Cluster {
                 self.live(&node, &life::Event::Spare { tenant, spared })?;
                 Ok(())
             }
+            NodeNews::Located { process, machine } => {
+                self.live(&node, &life::Event::Located { process, machine })?;
+                Ok(())
+            }
             NodeNews::ConfirmedDown { process } => self.confirm_down(node, Some(process), news),
             NodeNews::Doubt { tenant, progress, services } => {
                 self.doubt_node(&node, tenant, progress, services, news)

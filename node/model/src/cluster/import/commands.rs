@@ -29,12 +29,6 @@ pub(super) enum OldEntry {
         index: u64,
         message: String,
     },
-    /// Names the machine of a process that has named no tenure.
-    Located {
-        node: String,
-        process: u64,
-        machine: u64,
-    },
 }
 
 impl From<Command> for OldEntry {
@@ -99,7 +93,7 @@ old_commands! {
     Preset {},
     Rollout { version: u64, step: RolloutStep },
     ForgetFencings { node: Option<String> },
-    Life { node: String, news: OldNews } => { news.about(node) },
+    Life { node: String, news: OldNews } => { Command::Life { node, news: news.into() }.into() },
     Found { level: u16 },
     Overtake { transition: u64, utc_offset: i32, _term: u64, under_way: Vec<Running> } => {
         Command::Overtake { transition, utc_offset, under_way }.into()
@@ -123,30 +117,27 @@ enum OldNews {
     Unseen { process: u64 },
 }
 
-impl OldNews {
-    fn about(self, node: String) -> OldEntry {
+impl From<OldNews> for NodeNews {
+    fn from(old: OldNews) -> Self {
         let doubt = |process, services| {
             let tenant = Tenant { journal: 0, process, tenure: None };
-            NodeNews::Doubt { tenant, progress: Progress::default(), services }
+            Self::Doubt { tenant, progress: Progress::default(), services }
         };
-        let news = match self {
-            Self::Hello { tenant, acknowledged, services } => {
-                NodeNews::Hello { tenant, acknowledged, services }
+        match old {
+            OldNews::Hello { tenant, acknowledged, services } => {
+                Self::Hello { tenant, acknowledged, services }
             }
-            Self::SignOff(said) => NodeNews::SignOff(said),
-            Self::Spare { tenant, spared } => NodeNews::Spare { tenant, spared },
-            Self::ConfirmedDown { process } => NodeNews::ConfirmedDown { process },
-            Self::Located { process, machine } => {
-                return OldEntry::Located { node, process, machine };
+            OldNews::SignOff(said) => Self::SignOff(said),
+            OldNews::Spare { tenant, spared } => Self::Spare { tenant, spared },
+            OldNews::ConfirmedDown { process } => Self::ConfirmedDown { process },
+            OldNews::Located { process, machine } => Self::Located { process, machine },
+            OldNews::Misnumbered { process, .. } => doubt(process, Services::new()),
+            OldNews::Ahead { tenant, progress, services } => {
+                Self::Doubt { tenant, progress, services }
             }
-            Self::Misnumbered { process, .. } => doubt(process, Services::new()),
-            Self::Ahead { tenant, progress, services } => {
-                NodeNews::Doubt { tenant, progress, services }
-            }
-            Self::Differs { process, services } => doubt(process, services),
-            Self::Unseen { process } => NodeNews::Unseen { process },
-        };
-        Command::Life { node, news }.into()
+            OldNews::Differs { process, services } => doubt(process, services),
+            OldNews::Unseen { process } => Self::Unseen { process },
+        }
     }
 }
 

@@ -20,7 +20,6 @@ use crate::cluster::fencing::records::FencingRecord;
 use crate::cluster::plan::action::{instance, interval_ms, is_on, is_switching_off, is_unfencing};
 use crate::cluster::plan::policy::{Digest, Policy};
 use crate::cluster::status;
-use crate::orders::tenure::Tenure;
 use crate::orders::{FENCE, OrderKey, Report, ResultCode, SWITCHING_OFF};
 
 /// The level of an empty log.
@@ -158,16 +157,7 @@ impl Replay {
                 let what = What::Signed { index: change, user, node };
                 self.events.push(Event { index, at: self.cluster.cib.time, what });
             }
-            OldEntry::Located { node, process, machine } => self.locate(&node, process, machine),
             OldEntry::Annotate { index, message } => self.cluster.annotate(index, message),
-        }
-    }
-
-    /// Executors count their tenures from 1, so each one of that machine is later.
-    fn locate(&mut self, node: &str, process: u64, machine: u64) {
-        let tenant = self.cluster.nodes.lives.get_mut(node).map(|life| &mut life.tenant);
-        if let Some(tenant) = tenant.filter(|it| it.process == process) {
-            tenant.tenure.get_or_insert(Tenure { machine, boot: 0, number: 0 });
         }
     }
 

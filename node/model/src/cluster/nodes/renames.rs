@@ -147,7 +147,8 @@ impl Nodes {
                 let later = self.open_renames(node).filter(|it| it.index > spared.as_of);
                 later.for_each(|rename| rename.apply_to(&mut spared.services));
             }
-            NodeNews::ConfirmedDown { .. } | NodeNews::Unseen { .. } => {}
+            NodeNews::ConfirmedDown { .. } | NodeNews::Located { .. } | NodeNews::Unseen { .. } => {
+            }
         }
     }
 }

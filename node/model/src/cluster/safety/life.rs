@@ -13,7 +13,7 @@
 
 use bincode::{Decode, Encode};
 
-use crate::orders::tenure::{Relation, Services, Tenant};
+use crate::orders::tenure::{Relation, Services, Tenant, Tenure};
 
 #[cfg(test)]
 mod exhaustive;
@@ -75,6 +75,8 @@ pub enum Event {
     Spare { tenant: Tenant, spared: Spared },
     /// A fencing has succeeded.
     Fenced { target: Target, proof: Proof },
+    /// The controller at the node's address names its machine, on which this process has run without naming a tenure.
+    Located { process: u64, machine: u64 },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -216,6 +218,13 @@ pub fn next(life: Option<&Life>, event: &Event) -> Result<Life, Refusal> {
             if life.is_open_for(tenant) && spared.as_of > life.spared.as_of =>
         {
             return Ok(Life { spared: spared.clone(), ..life.clone() });
+        }
+        (&Event::Located { process, machine }, _)
+            if process == life.tenant.process && life.tenant.tenure.is_none() =>
+        {
+            // Executors count their tenures from 1.
+            let tenure = Some(Tenure { machine, boot: 0, number: 0 });
+            return Ok(Life { tenant: Tenant { tenure, ..life.tenant }, ..life.clone() });
         }
         (Event::Fenced { target, proof }, _) if life.is(*target) => return fence(life, *proof),
         _ => return Err(Refusal::Late),

@@ -148,6 +148,7 @@ pub(super) enum Message {
     WaitIsOver { plan: u64 },
     ByDeletedDevice { plan: u64 },
     Confirmed { process: u64 },
+    Located { process: u64, machine: u64 },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -507,7 +508,11 @@ impl Node {
             }
             Incident::Namesake { is_copy } => self.add_machine(is_copy),
             Incident::Upgrade if self.is_struck => return None,
-            Incident::Upgrade => _ = self.life.as_mut()?.tenant.tenure.take()?,
+            Incident::Upgrade => {
+                let tenant = &mut self.life.as_mut()?.tenant;
+                let machine = tenant.tenure.take()?.machine;
+                self.messages.insert(Message::Located { process: tenant.process, machine });
+            }
             Incident::Replace => {
                 self.life.take().filter(|life| !life.keeps_name())?;
                 self.machines.iter_mut().for_each(|machine| machine.is_barred = true);
@@ -573,6 +578,7 @@ impl Node {
             Message::Confirmed { process } => {
                 Event::Fenced { target: Target::Process(process), proof: Proof::Operator }
             }
+            Message::Located { process, machine } => Event::Located { process, machine },
         }
     }
 
